@@ -1,7 +1,11 @@
 -- Creates the login role for notifier nodes. Run it with psql after roles.sql and any
 -- other file, as a user with CREATEROLE. Each run sets the password from the
 -- NODE_PASSWORD environment variable. The role is named node, unless you pass
--- "-v login=NAME".
+-- "-v login=NAME". It is a member of notifier_node, unless you pass "-v group=NAME".
+\if :{?group}
+\else
+\set group notifier_node
+\endif
 \if :{?login}
 \else
 \set login node
@@ -14,11 +18,11 @@ SELECT :'password' = '' AS missing \gset
 DO $$ BEGIN RAISE 'NODE_PASSWORD is not set: set it to the password for the node role'; END $$;
 \quit
 \endif
-SELECT format('CREATE ROLE %I LOGIN IN ROLE notifier_node', :'login') WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = :'login') \gexec
+SELECT format('CREATE ROLE %I LOGIN IN ROLE %I', :'login', :'group') WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = :'login') \gexec
 
 -- Roles are shared by all databases, so another application may already use this name.
-SELECT NOT EXISTS (SELECT FROM pg_auth_members WHERE pg_get_userbyid(member) = :'login' AND roleid = 'notifier_node'::regrole) AS unrelated,
-  format('If %1$I is the login for notifier, run: GRANT notifier_node TO %1$I; otherwise, pass -v login=NAME.', :'login') AS hint \gset
+SELECT NOT EXISTS (SELECT FROM pg_auth_members WHERE pg_get_userbyid(member) = :'login' AND roleid = :'group'::regrole) AS unrelated,
+  format('If %1$I is the login for notifier, run: GRANT %2$I TO %1$I; otherwise, pass -v login=NAME.', :'login', :'group') AS hint \gset
 \if :unrelated
 \warn :hint
 DO $$ BEGIN RAISE 'the role exists but is not a member of notifier_node, so it may belong to another application'; END $$;

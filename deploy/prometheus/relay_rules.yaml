@@ -9,6 +9,7 @@ groups:
         expr: |
           count by (job) (
             notifier_relay_source_up == 0
+              or notifier_outbox_up == 0
               or notifier_relay_server_up == 0
               or notifier_relay_records_up == 0
               or notifier_relay_retention_up == 0

@@ -1,5 +1,5 @@
 # Posts to Slack's chat.postMessage, which needs a token and reports errors with the status 200.
-# Export SLACK_TOKEN and WEBHOOK_SECRET, and add an API key from "notifier keys new -name app -scopes send,read".
+# Export SLACK_TOKEN and WEBHOOK_SECRET, and add an API key with "notifier keys add -name app -scopes send,read".
 # Then run "notifier migrate" and "notifier serve", and post request.json with that key.
 #
 # Slack's incoming webhooks and Discord have the token in the URL, and need neither headers nor success_body.

@@ -5,7 +5,7 @@
 #    receipts, a user who has no WhatsApp gets no code.
 # 3. In policies/login_code.yaml, replace US, CA with your users' countries.
 # 4. Export TWILIO_ACCOUNT_SID, TWILIO_AUTH_TOKEN, and the template's ID (HX…) as TWILIO_CONTENT_SID.
-# 5. Add an API key from "notifier keys new -name app -scopes send,read".
+# 5. Add an API key with "notifier keys add -name app -scopes send,read".
 # 6. Run "notifier check -strict", "notifier migrate" and "notifier serve", and post request.json with that key.
 #
 # notifier does not read a STOP that is sent by WhatsApp. Before you send anything but codes, have your

@@ -44,12 +44,14 @@ func (n checkNote) String() string {
 	return fmt.Sprintf("%s:%d: not verified: %s", n.File, n.Line, n.Message)
 }
 
-// accountResult is the result of verifying an account's credentials with its provider.
+// accountResult is the result of verifying an account's credentials with its provider, or of a test message.
 type accountResult struct {
 	// Account is channel and name, such as email.main.
 	Account string `json:"account"`
 	OK      bool   `json:"ok"`
 	Message string `json:"message"`
+	// ProviderID is the provider's ID of a test message.
+	ProviderID string `json:"provider_id,omitempty"`
 	// NotVerified lists what the account's test does not cover.
 	NotVerified []string `json:"not_verified,omitempty"`
 }
@@ -86,5 +88,11 @@ func (r *checkReport) print(w io.Writer) {
 }
 
 func (r *checkReport) countFailedAccounts() int {
-	return len(slices.DeleteFunc(slices.Clone(r.Accounts), func(a accountResult) bool { return a.OK }))
+	failed := map[string]bool{}
+	for _, a := range r.Accounts {
+		if !a.OK {
+			failed[a.Account] = true
+		}
+	}
+	return len(failed)
 }

@@ -109,7 +109,7 @@ func (d *devRun) run(ctx context.Context) (err error) {
 	if err != nil {
 		return usageErrorf("dev: %v", err)
 	}
-	return d.serve(ctx, env, pr, relay.New(source, api, relay.Config{MaxAge: defaultMaxAge, KeepLifetimes: true}, log))
+	return d.serve(ctx, env, pr, relay.New(source, api, relay.Config{MaxAge: relay.DefaultMaxAge, KeepLifetimes: true}, log))
 }
 
 // serve runs the server and, once it is ready, its clients. outbox may be nil. The server outlives ctx until the clients

@@ -46,17 +46,6 @@ func (p *projectFlags) loadPolicyOf(typ string, getenv func(string) string) (*co
 	return config.LoadPolicyOf(typ, p.Sources, getenv)
 }
 
-// readSettings reads only the configuration file, and returns its first error.
-func (p *projectFlags) readSettings(getenv func(string) string) (*config.Settings, error) {
-	cfg, problems, err := config.Read(p.File, wasSet(p.set, "config"), getenv)
-	for _, problem := range problems {
-		if !problem.Warning {
-			return nil, fmt.Errorf("%s", problem)
-		}
-	}
-	return cfg, err
-}
-
 // findPolicy returns a type's policy in a project from loadPolicies, or an error if it is missing or invalid.
 func findPolicy(pr *config.Project, typ string) (*policy.Policy, error) {
 	pol := pr.Policies.Policy(typ)

@@ -23,14 +23,12 @@ var (
 	envRegionKey   = envVar{"NOTIFIER_API_KEY_REGION", "the API key for a -region, such as NOTIFIER_API_KEY_EU_WEST for eu-west (default: NOTIFIER_API_KEY)"}
 )
 
-const defaultMaxAge = 24 * time.Hour
-
 // relay forwards records from an outbox table or a broker until it is interrupted.
 func (c command) relay(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
 	from := f.String("source", "", "the `URL` to read from: postgres://HOST/DATABASE, nats://HOST/STREAM, kafka://HOST/TOPIC, or file:PATH for a file with the URL (default: $NOTIFIER_RELAY_SOURCE)")
-	maxAge := f.Duration("max-age", defaultMaxAge, "never forward a record later than this `duration` after its creation or send_at; if you set it, the message also expires then; must be shorter than each type's dedupe_window")
+	maxAge := f.Duration("max-age", relay.DefaultMaxAge, "never forward a record later than this `duration` after its creation or send_at; if you set it, the message also expires then; must be shorter than each type's dedupe_window")
 	listen := f.String("listen", "", "serve /metrics, /healthz and /statusz on this `address`, such as 127.0.0.1:9090")
 	schema := f.Bool("schema", false, "print the SQL that creates the Postgres outbox table, and exit")
 	var regions []string

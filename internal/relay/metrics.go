@@ -58,6 +58,10 @@ func newMetrics(r *Relay) *metrics {
 	recordsUp := newUpGauge("notifier_relay_records_up", "0 while every new record is invalid or rejected.", r.streak.isAlarming)
 	retentionUp := newUpGauge("notifier_relay_retention_up", "0 for an hour after the relay finds that a broker has deleted unread records.", r.deletions.isAlarming)
 	registry.MustRegister(m.records, m.delay, m.sourceErrors, lag, sourceUp, serverUp, recordsUp, retentionUp, buildinfo.NewCollector(r.cfg.Version))
+	if r.cfg.Registerer != nil {
+		// The alert rules take a job with the other gauges for a separate relay, and would page for each stopped node.
+		r.cfg.Registerer.MustRegister(m.records, m.delay, m.sourceErrors, lag)
+	}
 	return m
 }
 

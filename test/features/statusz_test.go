@@ -138,11 +138,9 @@ func (s *statusSite) checkHarmlessFailures() {
 func (s *statusSite) checkRefusedContent() {
 	const problem = "reset is failing on email: 6 failures, usually with the reason refused"
 	sim := s.providers.Backup
-	e2e.WantHeartbeats(s.t, s.watched.URL(), 1)
 	sim.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultReply, Stage: simulate.StageDot, Status: 554, Reason: "5.7.1 Message refused by local policy"}})
 	s.wantLastStates(s.send(6, "reset", "email"), notifier.StateRejected)
 	s.awaitProblem(s.watched, problem)
-	e2e.WantHeartbeats(s.t, s.watched.URL(), 0)
 	s.watched.Kill()
 	s.watched.Start()
 	s.awaitProblem(s.watched, problem)

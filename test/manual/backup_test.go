@@ -80,28 +80,32 @@ func (d restoreDrill) providerLog() (counts map[string]int, addresses map[string
 	return counts, addresses
 }
 
-// cronJob returns the page's scheduled command that contains text, and a counter of its heartbeats.
-func (d restoreDrill) cronJob(text string) (pastedBlock, *atomic.Int32) {
-	d.t.Helper()
+// cronJob returns a page's scheduled command, and a counter of its heartbeats.
+func (r runbook) cronJob(page string) (pastedBlock, *atomic.Int32) {
+	r.t.Helper()
 	var heartbeats atomic.Int32
 	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { heartbeats.Add(1) }))
-	d.t.Cleanup(service.Close)
-	line := regexp.MustCompile(`(?m)^0 3 \* \* \* (.*` + text + `.*)$`).FindStringSubmatch(e2e.ReadManualPage(d.t, backupPage))
+	r.t.Cleanup(service.Close)
+	line := regexp.MustCompile(`(?m)^0 \d \* \* \* (.*)$`).FindStringSubmatch(e2e.ReadManualPage(r.t, page))
 	if line == nil {
-		d.t.Fatalf("the page has no crontab line with %q", text)
+		r.t.Fatalf("%s has no crontab line", page)
 	}
-	d.export("HEARTBEAT_URL", service.URL)
-	d.run("mkdir backups")
+	r.export("HEARTBEAT_URL", service.URL)
 	command := strings.NewReplacer(
 		"/var/backups/notifier", "backups",
 		"/usr/bin/", "",
-		"/etc/notifier/", "../",
-		"postgres://notifier_owner@db.internal/notifier", `"$OWNER_URL"`,
+		"/etc/notifier/", "",
 		"https://heartbeat.example.com", "$HEARTBEAT_URL",
-		`\%`, "%",
 		"curl -f", "curl -q -f", // the terminal's .curlrc conflicts with -f
 	).Replace(line[1])
-	return d.paste(command), &heartbeats
+	return r.paste(command), &heartbeats
+}
+
+// resumeAfterRestore follows the last step of the restore.
+func (r runbook) resumeAfterRestore() {
+	r.t.Helper()
+	r.export("PAUSE_ID", r.run("notifier pauses | grep '  ledger_rewound' | cut -d' ' -f1"))
+	r.follow(restorePage, "resume")
 }
 
 // runAround sends messages before and after backUp, and then calls loseAndRestore, which must start a node on the backup.
@@ -144,7 +148,7 @@ func (d restoreDrill) runAround(backUp, loseAndRestore func()) {
 	d.wantOutput("notifier status "+sinceBackup, " to bob ")
 	d.run("notifier suppress -address " + addresses[sinceBackup] + " -channel email -type news -cause unsubscribe")
 
-	d.follow(restorePage, "resume")
+	d.resumeAfterRestore()
 	for _, name := range []string{"ann", "bob", "eve"} {
 		d.send("news", "third", name, "")
 	}
@@ -171,7 +175,7 @@ func TestBackupPage_LostLedger(t *testing.T) {
 func testLostSQLiteLedger(t *testing.T) {
 	t.Parallel()
 	d := newRestoreDrill(t)
-	nightly, heartbeats := d.cronJob("notifier backup")
+	nightly, heartbeats := d.cronJob(backupPage)
 	restore := d.findPastedBlock(restorePage, "notifier restore")
 	backUp := func() {
 		// Cron lacks the service's environment.
@@ -198,40 +202,29 @@ func testLostSQLiteLedger(t *testing.T) {
 func testLostPostgresLedger(t *testing.T) {
 	t.Parallel()
 	d, lost, redis := newPostgresDrill(t)
-	nightly, heartbeats := d.cronJob("pg_dump")
-	dump := d.findPastedBlock(backupPage, "pg_dump")
-	restore := d.findPastedBlock(restorePage, "ledger.dump")
+	nightly, heartbeats := d.cronJob(backupPage)
+	restore := d.findPastedBlock(restorePage, "setup-postgres")
 	backUp := func() {
-		d.follow(backupPage, "dump", "dump")
+		d.follow(backupPage, "backup")
+		nightly.wantFailure("unset NOTIFIER_OWNER_URL", "set NOTIFIER_OWNER_URL")
 		nightly.wantSuccess("")
+		restore.wantFailure("", "already has a ledger")
 	}
 	d.runAround(backUp, func() {
-		const listChecksums = "cksum ledger.dump $(ls backups/* | grep -v new.dump)"
+		const listChecksums = "cksum backups/*"
 		checksums := d.run(listChecksums)
-		e2e.RequireNoError(t, lost.Kill())
+		e2e.ExecSQL(t, lost.URL(), "ALTER DATABASE notifier RENAME TO before_restore")
 		e2e.RequireNoError(t, redis.Flush()) // its tombstones would prevent the duplicates
-		dump.wantFailure("", "pg_dump: error")
-		nightly.wantFailure("", "pg_dump: error")
-		dump.wantFailure("unset OWNER_URL", "OWNER_URL")
-
-		const noLedger = `"suppression" not found`
-		d.useNewPostgres()
-		dump.wantFailure("", noLedger)
-		nightly.wantFailure("", noLedger)
+		nightly.wantFailure("", "does not exist")
 		d.wantOutput(listChecksums, checksums)
 
-		for _, name := range []string{"OWNER_URL", "NODE_PASSWORD", "DEPLOY"} {
-			restore.wantFailure("unset "+name, name)
-		}
-		d.run("mv ledger.dump good.dump")
-		dump.wantFailure("", noLedger) // the first dump is checked too
-		d.run("touch ledger.dump")
+		restore.wantFailure("unset NOTIFIER_ADMIN_URL", "NOTIFIER_ADMIN_URL")
+		d.run("mv ledger.backup good.backup && touch ledger.backup")
 		restore.wantFailure("", "too short")
-		d.run("mv new.dump ledger.dump")
-		restore.wantFailure("", noLedger)
-		d.run("mv good.dump ledger.dump")
-		d.follow(restorePage, "restore", "start") // fails unless the database is still empty
-		restore.wantFailure("", "already exists")
+		d.run("cp backups/*.dump ledger.backup")
+		d.follow(restorePage, "restore")
+		d.startNode() // with the same ledger-url
+		d.run("notifier backup with-the-same-owner.dump")
 	})
 	if got := heartbeats.Load(); got != 1 {
 		t.Errorf("got %d heartbeats, want one for the good backup", got)
@@ -252,14 +245,14 @@ func TestRestorePage_RepeatsCancellation(t *testing.T) {
 	r.run("notifier cancel -key ann")
 	r.stopNode()
 
-	r.run("mv nightly.db copy.db")
+	r.run("mv ledger.backup copy.db")
 	r.follow(restorePage, "sqlite")
 	r.startNode()
 	testkit.Eventually(t, "Ann's email is due and held", func() bool {
 		return strings.Contains(r.run("notifier list -reason paused"), " ann ")
 	})
 	r.run("notifier cancel -key ann")
-	r.follow(restorePage, "resume")
+	r.resumeAfterRestore()
 	r.wantOutput("curl -s 'http://127.0.0.1:2080/_simulate/inbox?wait=1m'", "bob@example.com")
 	r.stopNode() // finishes any request in flight
 	if inbox := r.run("curl -s http://127.0.0.1:2080/_simulate/inbox"); strings.Count(inbox, `"address"`) != 1 {

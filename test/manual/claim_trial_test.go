@@ -18,7 +18,7 @@ import (
 func TestNodesPage_ClaimTrial(t *testing.T) {
 	e2e.RequireFullRun(t)
 	t.Parallel()
-	const page = "operations/nodes.md"
+	const page = "guides/local-nodes.md"
 	server, _, _ := strings.Cut(servertest.NewPostgres(t).URL(), "/postgres?")
 	redis := servertest.NewRedis(t)
 	node := testkit.FreeAddress(t)

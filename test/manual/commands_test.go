@@ -117,13 +117,14 @@ func TestPages_EveryBlockIsRun(t *testing.T) {
 	anywhere := regexp.MustCompile(`^(quick-start|start-server|request|nodes|live|page|server|backup|outbox|packages|none: .{10,})$`)
 	needsStore := regexp.MustCompile(`(?i)^none: .*(postgres|redis)`)
 	steps := map[string][]string{
-		"nodes.md":            {"claim-trial", "create-database", "owner-config", "migrate"},
+		"nodes.md":            {"setup", "keys"},
+		"local-nodes.md":      {"claim-trial"},
 		"regions.md":          {"copy-opt-outs", "cancel-scheduled"},
 		"move-to-postgres.md": {"move"},
 		"recipes.md":          {"remove-customer"},
 		"suppressions.md":     {"undo-invalid"},
 		"upgrade.md":          {"migrate"},
-		"backup.md":           {"dump", "base-backup", "litestream"},
+		"backup.md":           {"base-backup", "litestream"},
 		"restore.md":          {"sqlite", "restore", "recover", "finish-recovery", "promote", "start", "gap", "held", "resume", "settle"},
 		// .github/test-image.sh runs these with Docker.
 		"install.md": {
@@ -282,7 +283,7 @@ func TestNodesPage(t *testing.T) {
 	t.Parallel()
 	servers := strings.NewReplacer("postgres://postgres@localhost/postgres", servertest.SharedPostgres(t).Database(t),
 		"redis://localhost:6379/0", servertest.SharedRedis(t).URL())
-	examples := markedExamples(t, e2e.RepoPath("docs", "operations/nodes.md"), "nodes")
+	examples := markedExamples(t, e2e.RepoPath("docs", "guides/local-nodes.md"), "nodes")
 	lines := examples[0].commands
 	for i, line := range lines {
 		lines[i] = servers.Replace(line)
@@ -307,7 +308,7 @@ func TestOutboxPage(t *testing.T) {
 	term.runExamples(t, markedExamples(t, e2e.RepoPath("docs", "guides/outbox.md"), "outbox"))
 }
 
-// TestGoingLivePage rehearses the guide: the API key works, and the allowlist blocks one of two emails.
+// TestGoingLivePage rehearses the guide: the account works, and the allowlist blocks one of two emails.
 func TestGoingLivePage(t *testing.T) {
 	t.Parallel()
 	term := newTerminal(t)
@@ -318,18 +319,27 @@ func TestGoingLivePage(t *testing.T) {
 		`notifier init -smtp "$(grep -o 'smtp://[^"]*' simulated/notifier.yaml)" -from you@example.com .`,
 		"grep -m1 '^      ca_file:' simulated/notifier.yaml >>notifier.yaml",
 	})
-	examples := markedExamples(t, e2e.RepoPath("docs", "guides/going-live.md"), "live")
-	for _, line := range examples[0].commands {
-		// Each command has its own shell, so the terminal must keep exported variables.
-		if assignment, ok := strings.CutPrefix(line, "export "); ok {
-			term.env = append(term.env, term.runCommands(t, []string{"printf %s " + assignment})["%s"])
-			continue
-		}
-		term.runCommands(t, []string{line})
-	}
-	term.runExamples(t, examples[1:])
+	allowlist := regexp.MustCompile(`(?m)^only: .*`).FindString(e2e.ReadManualPage(t, "guides/going-live.md"))
+	term.runCommands(t, []string{"echo '" + allowlist + "' >>notifier.yaml"})
+	term.runExamples(t, markedExamples(t, e2e.RepoPath("docs", "guides/going-live.md"), "live"))
 	testkit.Eventually(t, "one email is sent and the other is blocked", func() bool {
 		timeline := term.runCommands(t, []string{"notifier status -key hello/2"})["status"]
 		return strings.Contains(timeline, "250 ") && strings.Contains(timeline, "not_allowed")
 	})
+}
+
+// An operator's job is one command, so these pages teach no text processing.
+func TestPages_OperatorsNeedNoScripts(t *testing.T) {
+	t.Parallel()
+	script := regexp.MustCompile(`\b(sed|grep|awk)\b|<<`)
+	for _, page := range []string{
+		"guides/going-live.md", "guides/move-to-postgres.md", "operations/nodes.md", backupPage, restorePage, "operations/upgrade.md",
+		"operations/privacy.md", "reference/authentication.md",
+	} {
+		for section := range strings.SplitSeq(e2e.ReadManualPage(t, page), "\n## ") {
+			if found := script.FindString(section); found != "" && !strings.HasPrefix(section, "Point-in-time recovery") {
+				t.Errorf("%s has %q in the section that begins with %.30q", page, found, section)
+			}
+		}
+	}
 }

@@ -31,9 +31,6 @@ systemctl() {
 	"restart notifier")
 		systemctl stop notifier || exit
 		systemctl start notifier ;;
-	"enable --now notifier-relay")
-		unit=/etc/systemd/system/notifier-relay.service
-		env -u NOTIFIER_API_KEY $(cat $(sed -n s/^EnvironmentFile=//p $unit)) $(sed -n s/^ExecStart=//p $unit) & ;;
 	*)
 		echo "the test does not implement systemctl $*"
 		exit 1 ;;
@@ -130,6 +127,8 @@ func (p *guideProject) follow(page, from, to string) {
 			p.paste(code)
 		} else if strings.HasPrefix(code, "channels:\n") {
 			p.paste(p.addAccounts(code))
+		} else if strings.HasPrefix(code, "only: ") || strings.HasPrefix(code, "ledger: ") {
+			p.paste("printf %s '" + code + "' >>notifier.yaml")
 		}
 		if strings.Contains(code, `app.py" request`) {
 			p.paste(awaitResets)
@@ -178,15 +177,12 @@ func (p *guideProject) openTerminal(shell []string) {
 		"notifier serve &", "sed -i.old 's/127.0.0.1:8080/"+server+"/; s/127.0.0.1:8090/127.0.0.1:0/' notifier.yaml\nnotifier serve &\n"+awaitServer,
 		"smtp://USER:PASSWORD@smtp.example.com:587", fmt.Sprint(p.simulated["email"]["smtp"]),
 		"redis://node:PASSWORD@redis.internal:6379/0", servertest.NewRedis(t).URL(),
-		"db.internal", postgres.Addr(),
+		"notifier setup-postgres", `eval "$(notifier setup-postgres | grep NOTIFIER_OWNER_URL=)"`,
 		"127.0.0.1:8080", server,
 		"127.0.0.1:8000", handler,
-		"127.0.0.1:8091", testkit.FreeAddress(t),
 		"/etc/notifier", t.TempDir(),
-		"/etc/systemd/system", t.TempDir(),
 		"/var/lib/notifier", t.TempDir(),
 		"-g notifier", fmt.Sprint("-g ", os.Getgid()),
-		"chgrp notifier", fmt.Sprint("chgrp ", os.Getgid()),
 		`events.mjs" &`, `events.mjs" >"$HANDLER_LOG" &`,
 		"runuser -u notifier -- ", "",
 	)
@@ -200,9 +196,7 @@ func (p *guideProject) openTerminal(shell []string) {
 		"HANDLER_LOG="+filepath.Join(p.dir, "events.log"),
 		"DATABASE_URL="+postgres.Database(t),
 		"PRODUCTION_URL="+postgres.Database(t),
-		"ADMIN_URL="+postgres.URL(),
-		"OWNER_PASSWORD=owner-secret",
-		"OWNER_URL=postgres://notifier_owner:owner-secret@"+postgres.Addr()+"/notifier",
+		"NOTIFIER_ADMIN_URL="+postgres.URL(),
 	)
 	p.shell = term.openShell(shell)
 	p.paste(fakeSystemd)

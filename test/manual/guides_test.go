@@ -118,7 +118,6 @@ func followGuides(p *guideProject, outbox bool) {
 	p.paste("notifier init /etc/notifier")
 	p.paste("mv /etc/notifier/notifier.db /var/lib/notifier")
 	p.follow(goingLive, "", "## Rehearse")
-	followOutbox("### Add the relay's API key", "\n##")
 	p.follow(goingLive, "## Rehearse", "\n## ")
 	p.paste("export DATABASE_URL=$PRODUCTION_URL")
 	if !outbox {
@@ -126,7 +125,8 @@ func followGuides(p *guideProject, outbox bool) {
 	}
 	followOutbox("### Deploy the handler", "\n##")
 	p.follow(goingLive, "## Move to production", "\n## ")
-	followOutbox("### Run the relay", "")
+	followOutbox("### Forward the outbox", "")
+	p.paste("sed -i.old /^only:/d /etc/notifier/notifier.yaml")
 	p.follow(goingLive, "## Checklist", "")
 	p.paste("NOTIFIER_API_KEY=$(cat /etc/notifier/api.key) notifier status -key hello/3")
 	p.paste("diff -r policies /etc/notifier/policies; diff -r templates /etc/notifier/templates")
@@ -134,6 +134,7 @@ func followGuides(p *guideProject, outbox bool) {
 
 	p.follow("guides/move-to-postgres.md", "", "## Create the database")
 	p.follow("operations/nodes.md", "## Set up Postgres", "\n##")
+	p.paste("echo redis://node:PASSWORD@redis.internal:6379/0 >redis-url && sed -i.old /^ledger:/d notifier.yaml")
 	p.follow("guides/move-to-postgres.md", "## Create the database", "")
 	p.paste(sendEveryType)
 	p.paste(lastReset)
@@ -144,9 +145,10 @@ func followGuides(p *guideProject, outbox bool) {
 		got[message.Channel+": "+message.Title]++
 	}
 	want := map[string]int{
-		"email: Hello from notifier": 4,
-		"email: Reset your password": resets,
-		"email: Your login code":     1,
+		"email: Hello from notifier":             4,
+		"email: Test from notifier (email.main)": 1,
+		"email: Reset your password":             resets,
+		"email: Your login code":                 1,
 
 		"sms: 481516 is your login code. It expires in five minutes.\n\n@shop.example.com #481516": 1,
 		"sms: 123456 is your login code. It expires in five minutes.\n\n@shop.example.com #123456": 1,

@@ -24,6 +24,7 @@ func TestExamples(t *testing.T) {
 		example = strings.TrimSpace(example)
 		switch name {
 		case "bench": // saturates the machine for a minute
+		case "setup-postgres": // needs another project; see TestNodesPage_TwoNodes
 		case "fanout":
 			lines = append(lines, `printf 'recipient,email,order_id\nu_7,bob@example.com,7\n' >orders.csv`, example)
 		case "serve":

@@ -25,7 +25,6 @@ func TestMaintenancePage(t *testing.T) {
 	sentinel := startShippedSentinel(t, redis)
 	r.useRedis("redis+sentinel://node:CHANGE-ME@" + sentinel.addr + "/primary?sentinel_password=sentinel-secret")
 	primary := r.useNewPostgres()
-	r.follow("operations/nodes.md", "migrate")
 	standby := e2e.StartStandby(t, primary, "sync")
 	r.usePostgresHosts(primary.Addr() + "," + standby.Addr())
 	r.systemctl = map[string]func(){
@@ -60,12 +59,14 @@ func TestMaintenancePage(t *testing.T) {
 		}
 	}
 	r.export("NEW_PASSWORD", "new-secret")
+	oldLogin := r.run("cat ledger-url")
 	r.follow(maintenancePage, "rotate-postgres")
 	testkit.Eventually(t, "the node has closed the old role's connections", func() bool {
-		return r.run(`psql -Atc "SELECT count(*) FROM pg_stat_activity WHERE usename = 'node'" "$OWNER_URL"`) == "0"
+		return r.run(`psql -Atc "SELECT count(*) FROM pg_stat_activity WHERE usename = 'notifier_node'" "$OWNER_URL"`) == "0"
 	})
 	r.follow(maintenancePage, "remove-postgres-password")
-	r.wantOutput("psql -c SELECT postgres://node:node-secret@"+primary.Addr()+"/notifier 2>&1 || true", "authentication failed")
+	r.wantOutput("psql -c SELECT '"+oldLogin+"' 2>&1 || true", "authentication failed")
+	r.wantOutput("notifier setup-postgres", "nothing to do")
 	onEachRedis("add-redis-password")
 	r.follow(maintenancePage, "rotate-redis")
 	onEachRedis("remove-redis-password")

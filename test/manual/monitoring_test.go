@@ -6,23 +6,21 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/e2e"
 )
 
-// Only a healthy node causes a heartbeat. A proxy that responds in its place does not.
+// A proxy that responds in a relay's place causes no heartbeat.
 func TestMonitoringPage_CronLine(t *testing.T) {
 	t.Parallel()
-	dir := e2e.WriteInstallation(t, e2e.StartProviders(t), 0, map[string]string{"note": e2e.QuickPolicy(notifier.OrderSendFirst, 0)})
-	node := e2e.NewServer(t, testkit.Binary(t), dir)
-	node.Start()
-	nodeURL := node.URL()
-	testkit.Eventually(t, "the first status check has ended", func() bool {
-		code, _ := node.ReadStatus("")
-		return code == http.StatusOK
-	})
-	e2e.WantHeartbeats(t, nodeURL, 1)
+	wantHeartbeats := func(t *testing.T, url string, want int32) {
+		t.Helper()
+		if got := e2e.CountHeartbeats(t, "http://127.0.0.1:8091", url); got != want {
+			t.Errorf("got %d heartbeats, want %d", got, want)
+		}
+	}
+	healthy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok\n") }))
+	defer healthy.Close()
+	wantHeartbeats(t, healthy.URL, 1)
 
 	for _, c := range []struct {
 		name string
@@ -37,17 +35,17 @@ func TestMonitoringPage_CronLine(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-				w.Header().Set("Location", nodeURL+"/statusz")
+				w.Header().Set("Location", healthy.URL+"/statusz")
 				w.WriteHeader(c.code)
 				_, _ = io.WriteString(w, c.body)
 			}))
 			defer proxy.Close()
-			e2e.WantHeartbeats(t, proxy.URL, 0)
+			wantHeartbeats(t, proxy.URL, 0)
 		})
 	}
 	t.Run("dropped connection", func(t *testing.T) {
 		proxy := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 		defer proxy.Close()
-		e2e.WantHeartbeats(t, proxy.URL, 0)
+		wantHeartbeats(t, proxy.URL, 0)
 	})
 }

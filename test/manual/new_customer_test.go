@@ -27,7 +27,7 @@ func TestRecipes_AddCustomer(t *testing.T) {
 		`acme.url"`, fmt.Sprintf(`acme.url", ca_file: %q`, own.CAFile())).Replace(edited)
 	const url = "smtp://%s:%s@%s\n"
 	s := e2e.NewServerWithFiles(t, map[string]string{
-		e2e.ConfigName:                       regexp.MustCompile(`(?m)^api_keys:\n|^.*acme.*\n`).ReplaceAllString(edited, ""),
+		e2e.ConfigName:                       regexp.MustCompile(`(?m)^.*acme.*\n`).ReplaceAllString(edited, ""),
 		"secrets/main.url":                   fmt.Sprintf(url, shared.Files().SMTPUser, shared.Files().SMTPPassword, shared.SMTPAddr()),
 		"secrets/acme.url":                   fmt.Sprintf(url, own.Files().SMTPUser, own.Files().SMTPPassword, own.SMTPAddr()),
 		"policies/order_shipped.yaml":        "order: claim_first\nchannels: [{channel: email}]\ndata: {order_id: {required: true}, carrier: {required: true}}",
@@ -37,15 +37,14 @@ func TestRecipes_AddCustomer(t *testing.T) {
 	})
 	s.Start()
 
-	commands := regexp.MustCompile(`(?m)^.*?notifier ((?:keys|send) .*)$`).FindAllStringSubmatch(recipe, 2)
-	printed := e2e.NewCLI(t, map[string]string{e2e.ListenVariable: "127.0.0.1:0"}).MustRun(append(strings.Fields(commands[0][1]), "-config", filepath.Join(s.Dir, e2e.ConfigName))...)
-	key := regexp.MustCompile(`ntk_\w+`).FindString(printed)
-	if !strings.Contains(edited, "types: [order_shipped]") {
-		t.Errorf("the page's key entry allows every type:\n%s", edited)
-	}
-	s.ReplaceInFile(t, e2e.ConfigName, "channels:", "api_keys:\n"+regexp.MustCompile(`(?m)^ +- \{name: acme.*\n`).FindString(printed)+"channels:")
 	s.ReplaceInFile(t, e2e.ConfigName, "    main:", regexp.MustCompile(`(?m)^ +acme:.*\n`).FindString(edited)+"    main:")
-	if log := s.Reload(t); !strings.Contains(log, "account added") || strings.Contains(log, "restart") {
+	var key string
+	for _, command := range regexp.MustCompile(`(?m)^ *notifier ([^&\n]*)`).FindAllStringSubmatch(recipe, 2) {
+		operator := e2e.NewCLI(t, map[string]string{e2e.ListenVariable: "127.0.0.1:0"})
+		key = strings.TrimSpace(operator.MustRun(append(strings.Fields(command[1]), "-config", filepath.Join(s.Dir, e2e.ConfigName))...))
+	}
+	testkit.Eventually(t, "the server has reloaded by itself", func() bool { return strings.Contains(s.ReadLog(), "configuration reloaded") })
+	if log := s.ReadLog(); !strings.Contains(log, "account added") || strings.Contains(log, "restart") {
 		t.Fatalf("got the log %s, want the account added", log)
 	}
 	customer := e2e.NewCLI(t, map[string]string{"NOTIFIER_SERVER": s.URL(), "NOTIFIER_API_KEY": key})
@@ -53,9 +52,9 @@ func TestRecipes_AddCustomer(t *testing.T) {
 	if code == 0 || !strings.Contains(refusal, "forbidden") {
 		t.Errorf("the operator's password reset: got exit code %d and %q, want it forbidden", code, refusal)
 	}
-	customer.MustRun(strings.Fields(commands[1][1])...)
-	testkit.Eventually(t, "the email has arrived", func() bool { return len(own.Inbox())+len(shared.Inbox()) > 0 })
-	if got := own.Inbox(); len(got) != 1 || len(shared.Inbox()) > 0 {
-		t.Errorf("the customer's provider got %+v, want the only email", got)
+	customer.MustRun(strings.Fields("send -type order_shipped -recipient u_1 -key o-1 -to email=ann@example.com -data order_id=1 -data carrier=DHL -wait 10s")...)
+	testkit.Eventually(t, "the email has arrived", func() bool { return len(own.Inbox())+len(shared.Inbox()) > 1 })
+	if got := own.Inbox(); len(got) != 2 || len(shared.Inbox()) > 0 {
+		t.Errorf("the customer's provider got %+v, want the test message and the only email", got)
 	}
 }

@@ -21,13 +21,10 @@ func TestNodesPage_SetupOnAzure(t *testing.T) {
 	e2e.ExecSQL(t, template, "ALTER SCHEMA public OWNER TO service_admins")
 
 	r := newRunbook(t)
-	r.export("ADMIN_URL", "postgres://administrator@"+server.Addr()+"/postgres")
-	r.export("OWNER_PASSWORD", "owner-secret")
-	r.export("NODE_PASSWORD", "node-secret")
-	r.usePostgresHosts(server.Addr())
+	r.export("NOTIFIER_ADMIN_URL", "postgres://administrator@"+server.Addr()+"/postgres")
 	r.useRedis(servertest.NewRedis(t).URL())
 
-	r.follow("operations/nodes.md", "create-database", "owner-config", "migrate")
+	r.setUp(nodesPage, "setup")
 	r.startNode()
 	r.sendOnce("ann")
 	r.stopNode()

@@ -11,8 +11,8 @@ func TestPasteOperations_StopsAtFailure(t *testing.T) {
 	t.Parallel()
 	wantPastesStop(t, map[string][]pasteFailure{
 		maintenancePage: {
-			{name: "no Postgres password", block: "login=node_b", prelude: "DEPLOY=a OWNER_URL=b", message: "NEW_PASSWORD"},
-			{name: "no owner URL", block: "PASSWORD NULL", message: "OWNER_URL"},
+			{name: "no Postgres password", block: "login=node_b", prelude: "DEPLOY=a NOTIFIER_ADMIN_URL=b", message: "NEW_PASSWORD"},
+			{name: "no administrator's URL", block: "PASSWORD NULL", message: "NOTIFIER_ADMIN_URL"},
 			{name: "no ledger-url", block: ">ledger-url", prelude: "NEW_PASSWORD=new", message: "ledger-url"},
 			{name: "no password for redis-url", block: ">redis-url", setup: "echo old >redis-url", message: "NEW_PASSWORD"},
 			{name: "invalid configuration", block: "systemctl restart", setup: invalidConfig, message: "listn"},
@@ -24,18 +24,16 @@ func TestPasteOperations_StopsAtFailure(t *testing.T) {
 			{name: "outside the clone", block: "compose up", message: "deploy"},
 			{name: "no openssl", block: "compose up", setup: "mkdir deploy", prelude: brokenCommand("openssl"), message: "openssl failed"},
 		},
-		"operations/nodes.md": {
+		"guides/local-nodes.md": {
 			{name: "existing project", block: "init -simulated", setup: "notifier init .", prelude: "env() { record env; }", message: "exist"},
-			{name: "no owner password", block: "CREATE ROLE", message: "OWNER_PASSWORD"},
-			{name: "no configuration", block: ">owner.yaml", setup: "echo old >owner.yaml", message: "notifier.yaml"},
-			{name: "no DEPLOY", block: "roles.sql", prelude: recordCLI + "OWNER_URL=a NODE_PASSWORD=b", message: "DEPLOY"},
-			{name: "failed migration", block: "roles.sql", prelude: "psql() { record psql; }; OWNER_URL=a NODE_PASSWORD=b DEPLOY=c", message: "owner.yaml"},
+		},
+		nodesPage: {
+			{name: "no administrator's URL", block: "setup-postgres", message: "NOTIFIER_ADMIN_URL"},
 		},
 		"guides/move-to-postgres.md": {
-			{name: "already moved", block: "before-move", setup: setUpPackage + setUpPostgres, message: "only a SQLite ledger"},
-			{name: "no configuration", block: ">ledger-url", message: "notifier.yaml"},
-			{name: "no ledger-url", block: "-from", prelude: recordCLI + "psql() { :; }; SQLITE_FILE=a", message: "ledger-url"},
-			{name: "failed migration", block: "-events", message: "owner.yaml"},
+			{name: "already moved", block: "before-move", setup: setUpPackage + setUpPostgres, message: "back up postgres://"},
+			{name: "invalid configuration", block: "-from", setup: invalidConfig, prelude: "SQLITE_FILE=a", message: "listn"},
+			{name: "failed migration", block: "-events", setup: invalidConfig, message: "listn"},
 		},
 	})
 }
@@ -44,7 +42,6 @@ func TestPasteOperations_Twice(t *testing.T) {
 	e2e.RequireFullRun(t)
 	t.Parallel()
 	wantPastesRepeatable(t, map[string]repeatedPaste{
-		"store URLs": {page: "guides/move-to-postgres.md", block: ">ledger-url", prelude: noServers, message: "ledger-url"},
-		"Compose":    {page: "operations/install.md", block: "compose up", setup: "mkdir deploy", prelude: noServers},
+		"Compose": {page: "operations/install.md", block: "compose up", setup: "mkdir deploy", prelude: noServers},
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit/e2e"
 )
 
-// After a failure or a second paste, the example's blocks have overwritten none of the relay's credentials.
+// After a failure or a second paste, the example's blocks have not replaced the outbox's URL.
 func TestPaste_PasswordResetRelay(t *testing.T) {
 	e2e.RequireFullRun(t)
 	t.Parallel()
@@ -14,17 +14,10 @@ func TestPaste_PasswordResetRelay(t *testing.T) {
 	const setDatabase = "DATABASE_URL=postgres://db.invalid/shop"
 	r := runbook{newHostTerminal(t)}
 	r.run("mkdir -p etc/notifier")
-	key := r.findPastedBlock(page, "keys new")
-	settings := r.findPastedBlock(page, "NOTIFIER_RELAY_SOURCE")
-
-	settings.wantRefusal(setDatabase, "relay.secret")
-	key.wantRefusal(brokenCommand("notifier"), "notifier failed")
-	key.wantSuccess(setUpProject)
-	key.wantRefusal("", "relay.secret")
-
+	settings := r.findPastedBlock(page, "app-url")
 	settings.wantRefusal("unset DATABASE_URL", "DATABASE_URL")
 	settings.wantSuccess(setDatabase)
-	settings.wantRefusal("DATABASE_URL=postgres://db.invalid/test", "relay.env")
+	settings.wantRefusal("DATABASE_URL=postgres://db.invalid/test", "app-url")
 
 	// With an empty URL, psql would create the tables in its default database.
 	const noDatabase = "psql() { record psql; }; python3() { :; }; notifier() { :; }; EXAMPLE=.; unset DATABASE_URL HANDLER_PID\n"

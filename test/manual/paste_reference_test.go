@@ -11,7 +11,7 @@ func TestPasteReference_StopsAtFailure(t *testing.T) {
 	t.Parallel()
 	wantPastesStop(t, map[string][]pasteFailure{
 		"reference/authentication.md": {
-			{name: "failed reload", block: "systemctl reload", prelude: brokenCommand("systemctl") + "notifier() { :; }", message: "systemctl failed"},
+			{name: "missing account", block: "-tenant acme", setup: setUpProject, message: "no email account"},
 		},
 	})
 }

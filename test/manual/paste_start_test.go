@@ -13,7 +13,7 @@ func TestPasteStart_StopsAtFailure(t *testing.T) {
 		"guides/going-live.md": {
 			{name: "missing secret file", block: "mkdir /etc", setup: setUpProject + setUpPackage, message: "twilio.secret"},
 			{name: "invalid configuration", block: "runuser", setup: invalidConfig, message: "listn"},
-			{name: "no configuration", block: "'^only:'", message: "notifier.yaml"},
+			{name: "invalid configuration at the launch", block: "/readyz", setup: invalidConfig, message: "listn"},
 		},
 		"guides/customer-webhooks.md": {
 			{name: "no temporary directory", block: "mktemp", setup: "echo old >root.secret", prelude: brokenCommand("mktemp") + "cp() { :; }", message: "mktemp failed"},
@@ -28,7 +28,7 @@ func TestPasteStart_Twice(t *testing.T) {
 	e2e.RequireFullRun(t)
 	t.Parallel()
 	wantPastesRepeatable(t, map[string]repeatedPaste{
-		"application key": {page: "guides/going-live.md", block: "-name shop", message: "shop"},
+		"application key": {page: "guides/going-live.md", block: "-name shop", setup: setUpPackage, message: "already exists"},
 		"production":      {page: "guides/going-live.md", block: "mkdir /etc", setup: setUpPackage + secretFiles, message: "exists"},
 		"event handler":   {page: "guides/password-reset.md", block: "tenants:", prelude: noServers},
 		"password reset":  {page: "guides/password-reset.md", block: "cp -R", prelude: noServers + "EXAMPLE=$EXAMPLES/password-reset"},

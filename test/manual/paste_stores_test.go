@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
-// A managed service's administrator can create roles and databases, but is not a superuser. The page grants to
+// A managed service's administrator can create roles and databases, but is not a superuser. The command grants to
 // that role by name, because GRANT TO CURRENT_USER crashes some Supabase servers (github.com/supabase/postgres/issues/2348).
 func TestPaste_PostgresSetupWithoutSuperuser(t *testing.T) {
 	e2e.RequireFullRun(t)
@@ -17,13 +17,10 @@ func TestPaste_PostgresSetupWithoutSuperuser(t *testing.T) {
 	server := servertest.NewPostgres(t)
 	e2e.ExecSQL(t, server.URL(), "CREATE ROLE administrator LOGIN CREATEROLE CREATEDB")
 	r := newRunbook(t)
-	r.export("ADMIN_URL", "postgres://administrator@"+server.Addr()+"/postgres")
-	r.export("OWNER_PASSWORD", "owner-secret")
-	r.export("NODE_PASSWORD", "node-secret")
-	r.usePostgresHosts(server.Addr())
+	r.export("NOTIFIER_ADMIN_URL", "postgres://administrator@"+server.Addr()+"/postgres")
 	r.useRedis(servertest.NewRedis(t).URL())
 
-	r.follow("operations/nodes.md", "create-database", "owner-config", "migrate")
+	r.setUp(nodesPage, "setup")
 	r.startNode()
 	r.sendOnce("ann")
 	r.stopNode()
@@ -54,7 +51,6 @@ func TestPaste_KeepsPostgresPasswordInUse(t *testing.T) {
 	t.Parallel()
 	r := newRunbook(t)
 	r.useNewPostgres()
-	r.run(`psql -c "CREATE ROLE node LOGIN PASSWORD 'node-secret'" "$OWNER_URL"`)
 	node, err := pgx.Connect(t.Context(), r.run("cat ledger-url"))
 	e2e.RequireNoError(t, err)
 	defer node.Close(t.Context())

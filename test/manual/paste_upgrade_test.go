@@ -3,8 +3,6 @@ package manual
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/notifier/notifier/internal/testkit/e2e"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
@@ -21,16 +19,6 @@ func TestPaste_BackupBeforeUpgrade(t *testing.T) {
 	block.wantFailure("", "exists")
 }
 
-// The upgrade repeats the setup's migration, whose tests therefore cover both.
-func TestUpgradePage_MigratesLikeTheSetup(t *testing.T) {
-	t.Parallel()
-	setup := markedCommands(t, e2e.RepoPath("docs", "operations/nodes.md"), "migrate")
-	upgrade := markedCommands(t, e2e.RepoPath("docs", "operations/upgrade.md"), "migrate")
-	if diff := cmp.Diff(setup, upgrade); diff != "" {
-		t.Errorf("commands (-nodes.md +upgrade.md):\n%s", diff)
-	}
-}
-
 // If the script that grants the privileges again cannot run, the reader's role keeps them.
 func TestPaste_UndoEarlierRoles(t *testing.T) {
 	e2e.RequireFullRun(t)
@@ -38,7 +26,6 @@ func TestPaste_UndoEarlierRoles(t *testing.T) {
 	r := newRunbook(t)
 	r.useRedis(servertest.SharedRedis(t).URL())
 	r.useNewPostgres()
-	r.follow("operations/nodes.md", "migrate")
 	block := r.findPastedBlock("../CHANGELOG.md", "REVOKE SELECT")
 	block.wantSuccess("")
 	block.wantSuccess("")

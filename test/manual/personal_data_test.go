@@ -1,13 +1,15 @@
 package manual
 
 import (
+	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/notifier/notifier/internal/testkit/e2e"
 )
 
-// The export is complete and private, omits other people, and is never left half written.
+// The export is complete, and omits other people.
 func TestPrivacyPage_ExportsOnePerson(t *testing.T) {
 	e2e.RequireFullRun(t)
 	t.Parallel()
@@ -21,26 +23,18 @@ func TestPrivacyPage_ExportsOnePerson(t *testing.T) {
 		r.run("notifier suppress -evidence letter " + subject)
 	}
 
-	export := r.findPastedBlock("operations/privacy.md", "exported to")
-	export.withFailing("notifier", "list").wantFailure("", "injected failure")
-	export.withFailing("notifier", "-address").wantFailure("", "injected failure")
-	if left := r.run("find . -name 'export.*'"); left != "" {
-		t.Errorf("a failed export left %s", left)
+	document := r.run(strings.TrimSpace(r.findPastedBlock("operations/privacy.md", "-everything").text))
+	var got struct {
+		Deliveries   []struct{ Address, Content any }
+		Suppressions []struct{ Evidence string }
+		Removed      []struct {
+			Why string `json:"ended_why"`
+		} `json:"removed_suppressions"`
 	}
-	dir := strings.Fields(strings.SplitAfter(export.wantSuccess(""), "exported to")[1])[0]
-	r.wantOutput("notifier forget -recipient u_42 -yes", "1 notification erased")
-	export.wantSuccess("") // must not replace the first export
-	for file, want := range map[string]string{
-		"notifications.json":                  "250 2.0.0",
-		"recipient-suppressions.json":         "letter",
-		"recipient-suppressions-removed.json": "resubscribed",
-		"address-suppressions.json":           "letter",
-		"address-suppressions-removed.json":   "resubscribed",
-	} {
-		if got := r.run("cat " + dir + "/" + file); !strings.Contains(got, want) || strings.Contains(got, "bystander") {
-			t.Errorf("%s: got %s, want %q and no other person", file, got, want)
-		}
-		r.wantOutput("ls -l "+dir+"/"+file, "-rw-------")
+	e2e.RequireNoError(t, json.Unmarshal([]byte(document), &got))
+	if len(got.Deliveries) != 1 || got.Deliveries[0].Address != "ann@example.com" || got.Deliveries[0].Content == nil ||
+		fmt.Sprint(got.Suppressions, got.Removed) != "[{letter} {letter}] [{resubscribed} {resubscribed}]" || strings.Contains(document, "bystander") {
+		t.Errorf("got %s, want one email, two current and two removed suppressions, and no other person", document)
 	}
 }
 

@@ -17,7 +17,6 @@ func TestRecipes_RemoveCustomer(t *testing.T) {
 	r := newRunbook(t)
 	r.useRedis(servertest.NewRedis(t).URL())
 	r.useNewPostgres()
-	r.follow("operations/nodes.md", "migrate")
 	r.run("echo '" + tenantKeysConfig("acme", "bank") + "' >> " + e2e.ConfigName)
 	r.startNode()
 	for _, key := range []string{"key-of-bank", "key-of-acme", "everyday-key"} {

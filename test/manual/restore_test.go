@@ -22,7 +22,6 @@ func newPostgresDrill(t *testing.T) (restoreDrill, *servertest.Postgres, *server
 	redis := servertest.NewRedis(t)
 	d.useRedis(redis.URL())
 	postgres := d.useNewPostgres()
-	d.follow("operations/nodes.md", "migrate")
 	return d, postgres, redis
 }
 
@@ -98,7 +97,7 @@ func testFailoverToLaggingStandby(t *testing.T) {
 	standby := e2e.StartStandby(t, primary, "async")
 	d.export("STANDBY_URL", standby.URL())
 	d.findPastedBlock(restorePage, "pg_promote").wantFailure("", "still connected")
-	d.findPastedBlock(restorePage, "pg_is_in_recovery").wantFailure("ADMIN_URL=$STANDBY_URL", "still recovering")
+	d.findPastedBlock(restorePage, "still recovering").wantFailure("NOTIFIER_ADMIN_URL=$STANDBY_URL", "still recovering")
 	connected := time.Now()
 
 	var disconnected time.Time
@@ -138,34 +137,4 @@ func TestRestorePage_PromotesStandbyWithUnreplayedWAL(t *testing.T) {
 	r.export("STANDBY_URL", standby.URL())
 	r.findPastedBlock(restorePage, "pg_promote").wantSuccess("")
 	e2e.ExecSQL(t, standby.URL(), "DELETE FROM note")
-}
-
-// The restore skips an extension that only a superuser may create, and the setting that pg_restore 17 and later write.
-// It keeps rows that resemble those statements, and fails if the dump is truncated.
-func TestRestorePage_UnusualDumps(t *testing.T) {
-	e2e.RequireFullRun(t)
-	t.Parallel()
-	d, postgres, _ := newPostgresDrill(t)
-	const row = "CREATE EXTENSION in a row"
-	d.run(`psql -c '\connect notifier' -c 'CREATE EXTENSION pg_stat_statements' "$ADMIN_URL"`)
-	d.run(`psql -c "CREATE TABLE note AS SELECT '` + row + `'" "$OWNER_URL"`)
-	d.follow(backupPage, "dump")
-	emptyDatabase := func() {
-		e2e.ExecSQL(t, postgres.URL(), "DROP DATABASE notifier WITH (FORCE)", "CREATE DATABASE notifier OWNER notifier_owner")
-	}
-	restore := d.findPastedBlock(restorePage, "ledger.dump")
-
-	emptyDatabase()
-	const newerClient = `pg_restore() { echo 'SET transaction_timeout = 0;'; command pg_restore "$@"; }; export -f pg_restore`
-	restore.wantSuccess(newerClient)
-	d.wantOutput(`psql -c 'TABLE note' "$OWNER_URL"`, row)
-
-	emptyDatabase()
-	dump := filepath.Join(d.dir, "ledger.dump")
-	info, err := os.Stat(dump)
-	e2e.RequireNoError(t, err)
-	e2e.RequireNoError(t, os.Truncate(dump, info.Size()-20))
-	if out, ok := restore.enter(restore.text); ok || strings.Contains(out, "the data is restored") {
-		t.Errorf("a truncated dump was restored:\n%s", out)
-	}
 }

@@ -3,6 +3,7 @@ package manual
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -10,6 +11,8 @@ import (
 	"github.com/notifier/notifier/internal/testkit/e2e"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
+
+const nodesPage = "operations/nodes.md"
 
 // runbook follows the manual's procedures in the quick start's directory, with the simulator running.
 type runbook struct{ *terminal }
@@ -81,24 +84,51 @@ func (r runbook) useRedis(url string) {
 	})
 }
 
-// useNewPostgres starts a server on which only the superuser needs no password, and creates the ledger's empty database.
-func (r runbook) useNewPostgres() *servertest.Postgres {
+// startPostgres starts a server on which only the superuser needs no password, and exports its URL.
+func (r runbook) startPostgres() *servertest.Postgres {
 	r.t.Helper()
 	server := servertest.NewPostgres(r.t)
-	r.export("ADMIN_URL", server.URL())
-	r.export("OWNER_PASSWORD", "owner-secret")
-	r.export("NODE_PASSWORD", "node-secret")
-	r.usePostgresHosts(server.Addr())
+	r.export("NOTIFIER_ADMIN_URL", server.URL())
 	const rules = "host all,replication postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n"
-	e2e.RequireNoError(r.t, os.WriteFile(r.run(`psql -Atc 'SHOW hba_file' "$ADMIN_URL"`), []byte(rules), 0o600))
+	e2e.RequireNoError(r.t, os.WriteFile(r.run(`psql -Atc 'SHOW hba_file' "$NOTIFIER_ADMIN_URL"`), []byte(rules), 0o600))
 	e2e.ExecSQL(r.t, server.URL(), "SELECT pg_reload_conf()")
-	r.follow("operations/nodes.md", "create-database", "owner-config")
 	return server
 }
 
+// useNewPostgres starts a server, and creates an empty ledger on it.
+func (r runbook) useNewPostgres() *servertest.Postgres {
+	r.t.Helper()
+	server := r.startPostgres()
+	r.setUp(nodesPage, "setup")
+	return server
+}
+
+// setUp runs a page's setup-postgres command, and exports the owner's URL that it prints. The changelog and the examples
+// call that OWNER_URL.
+func (r runbook) setUp(page, mark string) {
+	r.t.Helper()
+	example := markedExamples(r.t, e2e.RepoPath("docs", page), mark)[0]
+	printed := r.run(example.commands[0])
+	for line := range strings.Lines(example.output) {
+		if start, _, _ := strings.Cut(strings.TrimSpace(line), "…"); !strings.Contains(printed, start) {
+			r.t.Errorf("%s printed %q, want %q", example.commands[0], printed, line)
+		}
+	}
+	_, url, _ := strings.Cut(printed, "NOTIFIER_OWNER_URL='")
+	url, _, _ = strings.Cut(url, "'")
+	r.exportOwner(url)
+}
+
+func (r runbook) exportOwner(url string) {
+	r.export("NOTIFIER_OWNER_URL", url)
+	r.export("OWNER_URL", url)
+}
+
+// usePostgresHosts replaces the hosts in the owner's and the nodes' URLs.
 func (r runbook) usePostgresHosts(hosts string) {
-	r.export("OWNER_URL", "postgres://notifier_owner:owner-secret@"+hosts+"/notifier")
-	testkit.WriteFiles(r.t, r.dir, map[string]string{"ledger-url": "postgres://node:node-secret@" + hosts + "/notifier"})
+	move := func(url string) string { return regexp.MustCompile(`@[^/]*/`).ReplaceAllString(url, "@"+hosts+"/") }
+	r.exportOwner(move(r.run("printenv NOTIFIER_OWNER_URL")))
+	testkit.WriteFiles(r.t, r.dir, map[string]string{"ledger-url": move(r.run("cat ledger-url"))})
 }
 
 // A ledger moves from SQLite to Postgres. After both stores are lost, its dump is restored on a server without its roles.
@@ -113,14 +143,14 @@ func TestPages_MoveAndRestoreOnNewServer(t *testing.T) {
 	redis := servertest.NewRedis(t)
 	r.useRedis(redis.URL())
 	lost := r.useNewPostgres()
-	r.follow("operations/nodes.md", "migrate")
 	r.export("SQLITE_FILE", "notifier.db")
 	r.follow("guides/move-to-postgres.md", "move")
-	r.run("notifier migrate -config owner.yaml -events")
+	r.run("notifier migrate -events")
 	r.startNode()
 	r.sendOnce("ann")
 	r.sendOnce("bob")
-	r.follow(backupPage, "dump")
+	r.follow(backupPage, "backup")
+	r.follow("operations/upgrade.md", "migrate")
 	const listPrivileges = `psql -At "$OWNER_URL" -c "SELECT proname, proacl FROM pg_proc WHERE prosecdef UNION ALL
 		SELECT relname, relacl FROM pg_class WHERE relnamespace = 'public'::regnamespace AND relacl IS NOT NULL AND NOT relispartition ORDER BY 1"`
 	privileges := r.run(listPrivileges)
@@ -128,8 +158,11 @@ func TestPages_MoveAndRestoreOnNewServer(t *testing.T) {
 	e2e.RequireNoError(t, lost.Kill())
 	e2e.RequireNoError(t, redis.Flush())
 
-	r.useNewPostgres()
-	r.follow(restorePage, "restore", "start")
+	r.startPostgres()
+	r.run("rm ledger-url")
+	r.setUp(restorePage, "restore")
+	r.startNode()
+	r.wantOutput("notifier pauses", "ledger_rewound")
 	r.wantOutput(listPrivileges, privileges)
 	for _, name := range []string{"ann", "bob", "cat"} {
 		r.sendOnce(name)
@@ -143,7 +176,6 @@ func TestChangelog_UndoEarlierRoles(t *testing.T) {
 	r := newRunbook(t)
 	r.useRedis(servertest.SharedRedis(t).URL())
 	r.useNewPostgres()
-	r.follow("operations/nodes.md", "migrate")
 	r.run(`psql "$OWNER_URL" -c 'CREATE TABLE shop (item int);
 		GRANT SELECT ON shop TO notifier_reader;
 		REVOKE TEMPORARY ON DATABASE notifier FROM PUBLIC'`)

@@ -124,6 +124,8 @@ var sharedComments = map[string]string{
 	"retention_cursor":         "The progress of retention, which visits each notification once, in ID order.",
 	"retention_cursor.nid":     "the last notification that was visited",
 	"retention_deferred":       "Notifications that were still in use when retention visited them. They are visited again one retention period after since. The table also schedules the erasure of short-lived secrets: see internal/storage/ledger/secrets.go.",
+	"key_use":                  "The hour in which each API key was last used.",
+	"key_use.digest":           "see calls.Key.Digest",
 	"revoked_session":          "Dashboard sessions that were signed out, until their cookies expire.",
 	"revoked_session.digest":   "the SHA-256 of the cookie",
 	"route":                    "Unfinished fallback routes.",

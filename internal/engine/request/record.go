@@ -23,6 +23,10 @@ type Record struct {
 	Reason   notifier.Reason        `json:"reason"`
 	Attempts []notifier.AttemptView `json:"attempts"`
 	Receipts []notifier.ReceiptView `json:"receipts"`
+	// EndedAt is the time of the outcome, and ChangedAt that of the outcome or the latest evidence. Both are zero until
+	// the delivery has finished.
+	EndedAt   time.Time `json:"ended_at,omitzero"`
+	ChangedAt time.Time `json:"changed_at,omitzero"`
 	// Either Content or ContentOmitted is set. Attachments accompany Content.
 	Content        notifier.Content `json:"content,omitzero"`
 	ContentOmitted Omission         `json:"content_omitted,omitzero"`

@@ -11,7 +11,7 @@ var (
 	LedgerFailing        = newDegradation("ledger_failing", Critical, "Ledger operations keep failing, so deliveries are delayed or requests fail", "/readyz lists them, and the log has the errors.")
 	LedgerDisk           = newDegradation("ledger_disk", Critical, "The ledger's disk is nearly full", "Free some space or enlarge the disk, until 5% or 1 GB is free. Never delete the ledger's -wal file.")
 	JobFailing           = newDegradation("job_failing", Warning, "A background job, such as retention, keeps failing", "/readyz names it, and the log has the error.")
-	LedgerGrants         = newDegradation("ledger_grants", Critical, "The Postgres role lacks privileges, so unsubscribes, receipts or sends may fail", "Run deploy/roles.sql as the database owner.")
+	LedgerGrants         = newDegradation("ledger_grants", Critical, "The Postgres role lacks privileges, so unsubscribes, receipts or sends may fail", "Run \"notifier migrate\" with NOTIFIER_OWNER_URL. If you created the database yourself, run deploy/roles.sql as its owner.")
 	RedisDown            = newDegradation("redis", Critical, "Redis is unavailable, and some types are waiting for it", "Restore Redis.")
 	RedisRefuses         = newDegradation("redis_refuses", Critical, "Redis rejects a command, and some types are waiting for it", "Reapply the ACL line from deploy/redis.conf. The log shows the command.")
 	CapsRebuilding       = newDegradation("caps_rebuilding", Warning, "Frequency caps are being rebuilt, and types with caps are waiting", "If this persists, check the log.")

@@ -20,6 +20,13 @@ var (
 	CheckFailed = &Kind{Level: Critical, Summary: "The status check did not finish; see the server log"}
 )
 
+// These kinds are about the outbox that the server forwards. The node's other work continues.
+var (
+	OutboxFailing  = &Kind{Level: Critical, Summary: "The outbox is not being forwarded; see the server log"}
+	OutboxRejected = &Kind{Level: Critical, Summary: "Every new row of the outbox is invalid or rejected; see the server log"}
+	OutboxHeld     = &Kind{Level: Critical, Summary: "The outbox is stopped, because another copy of this ledger is running"}
+)
+
 // These kinds are the symptoms of an account, which have a gauge or a log message.
 var (
 	PartlyFailing   = &Kind{logStart: "account is partly failing: the provider keeps refusing some deliveries", logEnd: "account is no longer partly failing"}

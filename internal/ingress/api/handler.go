@@ -89,6 +89,10 @@ func matchRoute(path string) endpoint {
 		return endpoint{path, read, (*handler).serveUsage, true}
 	case "/v1/export":
 		return endpoint{path, read, (*handler).serveExport, true}
+	case "/v1/changes":
+		return endpoint{path, read, (*handler).serveChanges, true}
+	case "/v1/keys":
+		return endpoint{path, read, (*handler).listKeys, true}
 	case "/v1/types":
 		return endpoint{path, read, (*handler).listTypes, true}
 	case "/v1/events":
@@ -217,7 +221,7 @@ func (h *handler) serveEndpoint(w *recorder, r *http.Request, t endpoint) error 
 	}
 	if t.serve == nil {
 		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path",
-			Message: "path not found; available paths: /v1/notifications, /v1/batches, /v1/fanouts, /v1/deliveries/{id}/resolve, /redrive and /resend, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/usage, /v1/export, /v1/types, /v1/events, /v1/erasures, /v1/receipts/{account}, /healthz, /readyz, /statusz and /metrics; " +
+			Message: "path not found; available paths: /v1/notifications, /v1/batches, /v1/fanouts, /v1/deliveries/{id}/resolve, /redrive and /resend, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/usage, /v1/export, /v1/changes, /v1/keys, /v1/types, /v1/events, /v1/erasures, /v1/receipts/{account}, /healthz, /readyz, /statusz and /metrics; " +
 				cmp.Or(pathAdvice(r.URL.Path), "send on any channel with POST /v1/notifications, and see /openapi.json for the reference")}
 	}
 	if !t.allowsMethod(r.Method) {

@@ -221,7 +221,7 @@ func TestAdvice_SubmitAnHourlyGroupAgain(t *testing.T) {
 func TestAdvice_SignInNamesTheRequiredFlags(t *testing.T) {
 	t.Parallel()
 	s := newSite(configWithKey(newFake(t), calls.Key{Name: "sam"}))
-	s.get(t, "/sign-in").wantText(t, http.StatusOK, "notifier keys new -name NAME -scopes support")
+	s.get(t, "/sign-in").wantText(t, http.StatusOK, "notifier keys add -name NAME -scopes support")
 }
 
 func TestAdvice_ReleaseHeldDeliveries(t *testing.T) {

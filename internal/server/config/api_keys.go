@@ -25,13 +25,16 @@ type keysFile struct {
 	count int
 }
 
+// KeysFile returns the path of KeysFileName.
+func (c *Settings) KeysFile() string { return filepath.Join(filepath.Dir(c.Source), KeysFileName) }
+
 // readKeysFile appends the keys of KeysFileName to c.APIKeys, and returns the problems of decoding it. It leaves those
 // of its references in e.
 func (c *Settings) readKeysFile(e *expander) (problems []strictyaml.Problem) {
 	if c.Source == "" {
 		return nil
 	}
-	name := filepath.Join(filepath.Dir(c.Source), KeysFileName)
+	name := c.KeysFile()
 	src, err := disk{read: c.files}.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) && c.simulation != nil {
 		return nil

@@ -3,27 +3,46 @@ package config
 import (
 	"errors"
 	"path/filepath"
+	"reflect"
 	"slices"
 )
 
-// ReadLedgerFile returns the path of the configured SQLite ledger, or "" if the ledger is in Postgres. Unlike [Read], it
-// resolves only the references in the ledger setting, so it works without the server's secrets. An unknown setting is
-// still an error, because it could be a misspelled "ledger".
-func ReadLedgerFile(file string, required bool, getenv func(string) string) (string, error) {
-	c, problems, err := decodeSettings(Sources{File: file, Required: required})
+// ReadLedger returns settings of which only Ledger and LedgerFile are valid. Unlike [Read], it
+// resolves no other reference, so it works without the server's secrets. An unknown setting is still an error, because it
+// could be a misspelled "ledger".
+//
+// If optional is true and the ledger's URL is in a missing file or variable, Ledger is empty.
+func ReadLedger(from Sources, optional bool, getenv func(string) string) (*Settings, error) {
+	c, problems, err := decodeSettings(from)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	e := &expander{doc: c.doc, dir: filepath.Dir(file), getenv: getenv, files: c.files}
+	e := &expander{doc: c.doc, dir: filepath.Dir(from.File), getenv: getenv, files: c.files, skipSecrets: optional}
 	c.Ledger = e.expandString(c.Ledger, at("ledger"))
 	c.LedgerFile = e.resolveLedgerFile(c.Ledger)
 	k := &checker{Settings: c}
-	k.checkLedger()
+	if optional && len(e.unavailable) > 0 && c.LedgerFile == "" {
+		c.Ledger = ""
+	} else {
+		k.checkLedger()
+	}
 	for _, p := range slices.Concat(problems, e.problems, k.problems) {
 		if !p.Warning {
 			p.Message = redactSecrets(e.secrets, p.Message)
-			return "", errors.New(p.String())
+			return nil, errors.New(p.String())
 		}
 	}
-	return c.LedgerFile, nil
+	return c, nil
+}
+
+// ReadRetention completes the result of ReadLedger for a Postgres ledger with the retention periods.
+func (c *Settings) ReadRetention(getenv func(string) string) error {
+	e := &expander{doc: c.doc, dir: filepath.Dir(c.Source), getenv: getenv, files: c.files}
+	e.expandAll(reflect.ValueOf(&c.Retention).Elem(), at("retention"))
+	k := &checker{Settings: c}
+	k.checkRetention(true)
+	if problems := append(e.problems, k.problems...); len(problems) > 0 {
+		return errors.New(problems[0].String())
+	}
+	return nil
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestReadLedgerFile(t *testing.T) {
+func TestReadLedger(t *testing.T) {
 	t.Parallel()
 	env := map[string]string{"NAME": "live"}
 	for name, tc := range map[string]struct{ config, file, problem string }{
@@ -26,11 +26,14 @@ func TestReadLedgerFile(t *testing.T) {
 			if err := os.WriteFile(file, []byte(tc.config), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			got, err := ReadLedgerFile(file, true, func(name string) string { return env[name] })
+			cfg, err := ReadLedger(Sources{File: file, Required: true}, false, func(name string) string { return env[name] })
 			if (err != nil) != (tc.problem != "") || err != nil && !strings.Contains(err.Error(), tc.problem) {
 				t.Fatalf("got the error %v, want %q", err, tc.problem)
 			}
-			want := ""
+			var got, want string
+			if err == nil {
+				got = cfg.LedgerFile
+			}
 			if tc.file != "" {
 				want = filepath.Join(dir, tc.file)
 			}

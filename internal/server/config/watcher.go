@@ -44,6 +44,13 @@ func NewWatcher(p *Project) *Watcher {
 	return w
 }
 
+// NewKeysWatcher is like NewWatcher for KeysFileName alone.
+func NewKeysWatcher(p *Project) *Watcher {
+	w := NewWatcher(p)
+	w.files = slices.DeleteFunc(w.files, func(f watchedFile) bool { return f.path != p.KeysFile() })
+	return w
+}
+
 // Poll reports each change once, after two consecutive polls have seen the same content. The
 // delay avoids loading files that are still being written.
 func (w *Watcher) Poll() bool {

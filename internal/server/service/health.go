@@ -24,6 +24,8 @@ type health struct {
 	// certificates is nil without TLS, and log is nil without a LogBuffer.
 	certificates *certificates
 	log          LogBuffer
+	// outbox is nil unless it is configured.
+	outbox *outbox
 }
 
 // LogLines counts audit records and other log lines.
@@ -50,7 +52,7 @@ func (h *health) CheckReady() error { return h.ops.CheckReady() }
 
 // Problems implements calls.Health. It joins all of the node's problems in one list.
 func (h *health) Problems() []status.Problem {
-	return slices.Concat(h.ops.Problems(), h.listServerProblems(), h.monitor.Problems())
+	return slices.Concat(h.ops.Problems(), h.listServerProblems(), h.outbox.problems(), h.monitor.Problems())
 }
 
 // listServerProblems returns the problems of the last reload, the disk, the log and the certificate. A failed reload
@@ -109,6 +111,8 @@ func (s *Service) registerHealth(reg prometheus.Registerer) {
 		func() bool { return has(status.RestartRequired) })
 	flag("notifier_log_failing", "1 while the log is stalled or drops lines, otherwise 0.",
 		func() bool { return has(status.LogFailing) })
+	flag("notifier_outbox_up", "0 while this node has an outbox that it cannot forward, otherwise 1.",
+		func() bool { return len(s.outbox.problems()) == 0 })
 	flag("notifier_ready", "1 if this node accepts notifications, 0 while /readyz returns 503.", func() bool {
 		select {
 		case <-s.listeners.draining:

@@ -11,14 +11,9 @@ import (
 // statusTimeout limits one status check, which can consist of several queries.
 const statusTimeout = 30 * time.Second
 
-// runStatusChecks checks the status periodically until ctx is done. It starts once started is closed, because the check needs
-// the engine's pauses and the ledger's time.
-func (s *Service) runStatusChecks(ctx context.Context, started <-chan struct{}) {
-	select {
-	case <-started:
-	case <-ctx.Done():
-		return
-	}
+// runStatusChecks checks the status periodically until ctx is done. The engine must have started, because the check needs
+// its pauses and the ledger's time.
+func (s *Service) runStatusChecks(ctx context.Context) {
 	s.ops.RunJobs(ctx, job.Job{
 		Name: "status check", Interval: status.Interval, Timeout: statusTimeout, Run: job.SingleBatch(s.health.monitor.Check),
 	})

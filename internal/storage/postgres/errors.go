@@ -56,3 +56,6 @@ func sqlState(err error) string {
 	}
 	return ""
 }
+
+// IsPermissionDenied reports whether Postgres refused a statement because the role lacks a privilege.
+func IsPermissionDenied(err error) bool { return sqlState(err) == permissionDenied }

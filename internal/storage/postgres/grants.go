@@ -24,6 +24,7 @@ const nodeTablesSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('flow', 'SELECT INSERT', 'name seen'),
 		('held_day', 'SELECT', ''),
 		('idem', 'SELECT INSERT DELETE', 'keep_until'),
+		('key_use', 'SELECT INSERT', 'used_at'),
 		('lane', 'SELECT INSERT', ''),
 		('later', 'SELECT INSERT UPDATE DELETE', ''),
 		('link_secret', 'SELECT', ''),

@@ -34,7 +34,7 @@ func requireStoppedNodes(ctx context.Context, c *pgx.Conn) error {
 		return fmt.Errorf("find the ledger's queue: %w", err)
 	}
 	if !isOwner { // before anyone stops a node in vain
-		return errors.New("only the role that owns the ledger's tables can migrate them: connect as that role")
+		return fmt.Errorf("%w: only the role that owns the ledger's tables can migrate them", ErrNotOwner)
 	}
 	return inTransactionWithLock(ctx, c, lock, func(tx pgx.Tx) error {
 		for began := time.Now(); time.Since(began) < nodeWatch; {

@@ -158,6 +158,7 @@ CREATE TABLE evidence (
   PRIMARY KEY (nid, ordinal, fence, owner, kind)
 ) PARTITION BY RANGE (nid);
 CREATE INDEX evidence_kind ON evidence (kind, nid);
+CREATE INDEX evidence_late ON evidence (at, nid) WHERE uuid_send(nid) < substr(int8send((date_part('epoch'::text, at - '1970-01-01 01:00:00+00'::timestamp with time zone) * 1000::double precision)::bigint), 3);
 CREATE INDEX evidence_reason ON evidence (reason, nid) WHERE reason <> ''::text;
 
 -- Fan-outs. The members are the rows of idem whose key starts with the id. Rows are never deleted, so a late rerun is
@@ -203,6 +204,13 @@ CREATE TABLE idem (
   nid uuid NOT NULL,                     -- the notification's ID
   keep_until timestamptz NOT NULL,       -- the end of the dedupe window
   PRIMARY KEY (tenant, key)
+);
+
+-- The hour in which each API key was last used.
+CREATE TABLE key_use (
+  digest text NOT NULL,                  -- see calls.Key.Digest
+  used_at timestamptz NOT NULL,
+  PRIMARY KEY (digest)
 );
 
 -- The queues that workers lease from: one per channel, account and priority.
@@ -312,6 +320,7 @@ CREATE TABLE outcome (
   cause text NOT NULL DEFAULT ''::text,  -- the cause of the suppression, the scope of the cap, or 'stop' if the provider refused after a STOP
   PRIMARY KEY (nid, ordinal)
 ) PARTITION BY RANGE (nid);
+CREATE INDEX outcome_late ON outcome (finished_at, nid) WHERE uuid_send(nid) < substr(int8send((date_part('epoch'::text, finished_at - '1970-01-01 01:00:00+00'::timestamp with time zone) * 1000::double precision)::bigint), 3);
 CREATE INDEX outcome_reason ON outcome (reason, nid) WHERE state <> 'sent'::text;
 CREATE INDEX outcome_spent ON outcome USING brin (spent_at) WITH (pages_per_range='32', autosummarize='on');
 CREATE INDEX outcome_state ON outcome (state, nid) WHERE state <> 'sent'::text;

@@ -12,14 +12,6 @@ import (
 	"testing"
 )
 
-// WantHeartbeats runs the manual's cron line for a node once against nodeURL.
-func WantHeartbeats(t *testing.T, nodeURL string, want int32) {
-	t.Helper()
-	if got := CountHeartbeats(t, "http://127.0.0.1:8080", nodeURL); got != want {
-		t.Errorf("got %d heartbeats, want %d", got, want)
-	}
-}
-
 // CountHeartbeats runs the manual's cron line for exampleURL once against realURL, and counts its requests to the heartbeat service.
 func CountHeartbeats(t *testing.T, exampleURL, realURL string) int32 {
 	t.Helper()

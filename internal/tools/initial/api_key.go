@@ -7,7 +7,7 @@ import (
 )
 
 const keysFile = `# The server accepts these API keys, and those under api_keys in notifier.yaml.
-# "notifier keys new" prints the entry for another one.
+# "notifier keys add" and "notifier keys remove" edit this file.
 api_keys:
   - {name: admin, tenant: default, scopes: [send, read, operate, events, metrics, support, export], sha256: %q}
 `

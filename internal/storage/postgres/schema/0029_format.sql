@@ -177,6 +177,16 @@ INSERT INTO type_name (name, configured, estimated)
 INSERT INTO account_sender (channel, account, sender)
   SELECT channel, account, sender FROM consent WHERE sender <> '' UNION SELECT channel, account, sender FROM suppression WHERE sender <> '';
 
+-- Step: preparing archives and the list of API keys
+CREATE INDEX outcome_late ON ONLY outcome (finished_at, nid)
+  WHERE uuid_send(nid) < substr(int8send((date_part('epoch', finished_at - '1970-01-01 01:00+00'::timestamptz) * 1000)::bigint), 3);
+CREATE INDEX evidence_late ON ONLY evidence (at, nid)
+  WHERE uuid_send(nid) < substr(int8send((date_part('epoch', at - '1970-01-01 01:00+00'::timestamptz) * 1000)::bigint), 3);
+CREATE TABLE key_use (
+  digest  text PRIMARY KEY,
+  used_at timestamptz NOT NULL
+);
+
 -- Step: granting privileges on the new tables
 -- Nodes must work before deploy/roles.sql runs again, so the roles that have access to suppressions get what it would grant.
 DO $$
@@ -190,7 +200,9 @@ BEGIN
     WHERE oid = 'suppression'::regclass AND grantee <> relowner AND privilege_type IN ('SELECT', 'INSERT') GROUP BY grantee
   LOOP
     EXECUTE 'GRANT SELECT ON account_sender, consent, tally, type_name, type_rename TO ' || name;
+    EXECUTE 'GRANT SELECT ON key_use TO ' || name;
     CONTINUE WHEN NOT writes;
+    EXECUTE 'GRANT INSERT, UPDATE (used_at) ON key_use TO ' || name;
     EXECUTE 'GRANT INSERT ON account_sender TO ' || name;
     EXECUTE 'GRANT INSERT, UPDATE (status, chosen_at, stored_at) ON consent TO ' || name;
     EXECUTE 'GRANT UPDATE (replaced) ON entity TO ' || name;

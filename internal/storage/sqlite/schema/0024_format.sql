@@ -115,6 +115,14 @@ PRAGMA secure_delete = FAST; -- counts are not personal, and overwriting them wo
 DROP TABLE old_tally;
 PRAGMA secure_delete = ON;
 
+-- Step: preparing archives and the list of API keys
+CREATE INDEX outcome_late ON outcome (finished_at, nid) WHERE nid < unhex(printf('%012x', finished_at / 1000 - 3600000));
+CREATE INDEX evidence_late ON evidence (at, nid) WHERE nid < unhex(printf('%012x', at / 1000 - 3600000));
+CREATE TABLE key_use (
+  digest  TEXT PRIMARY KEY,
+  used_at INTEGER NOT NULL
+) WITHOUT ROWID;
+
 -- Step: recording the names of types and senders
 CREATE TABLE type_name (
   name       TEXT PRIMARY KEY,

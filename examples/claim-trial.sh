@@ -1,6 +1,6 @@
 #!/bin/sh
 # Shows that a claim in Redis stops a second worker while a send is in flight, and that its tombstone
-# does so after the send. Run it after "Try three nodes locally" in docs/operations/nodes.md.
+# does so after the send. Run it after the steps in docs/guides/local-nodes.md.
 #
 # The mail server delivers two emails, but never confirms one, so that send stays in flight. The trial
 # repeats both requests on a second node, whose copy of the ledger has lost them, as after a failover.

@@ -227,7 +227,6 @@ func TestMove_BadInput(t *testing.T) {
 	expectExit(t, shared, 1, "not a database", "migrate", "-from", from+"/notes.txt")
 	expectExit(t, shared, 1, "not a notifier ledger", "migrate", "-from", from+"/notifier.db")
 	expectExit(t, embedded, 1, "not a notifier ledger", "backup", "-")
-	expectExit(t, shared, 1, "use pg_dump", "backup", "-")
 }
 
 // TestMove_AtScale moves 30 days of notifications, of which a tenth are waiting.

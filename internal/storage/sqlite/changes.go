@@ -15,9 +15,9 @@ const (
 	lateChangesSQL = `SELECT c.at, c.nid,
 			(SELECT tenant FROM notification WHERE n = (SELECT ` + outcomeParentSQL + ` FROM outcome o WHERE o.nid = c.nid LIMIT 1)) IS @tenant
 		FROM (SELECT finished_at AS at, nid FROM outcome INDEXED BY outcome_late
-				WHERE nid < unhex(printf('%012x', finished_at / 1000 - 3600000)) AND (finished_at, nid) > (@at, @id)
+				WHERE hex(nid) < printf('%012X', finished_at / 1000 - 3600000) AND (finished_at, nid) > (@at, @id)
 			UNION ALL SELECT at, nid FROM evidence INDEXED BY evidence_late
-				WHERE nid < unhex(printf('%012x', at / 1000 - 3600000)) AND (at, nid) > (@at, @id)
+				WHERE hex(nid) < printf('%012X', at / 1000 - 3600000) AND (at, nid) > (@at, @id)
 			ORDER BY 1, 2 LIMIT @n) c ORDER BY 1, 2`
 )
 

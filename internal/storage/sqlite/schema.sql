@@ -158,7 +158,7 @@ CREATE TABLE evidence (
   PRIMARY KEY (nid, ordinal, fence, owner, kind)
 ) WITHOUT ROWID;
 CREATE INDEX evidence_kind ON evidence (kind, nid);
-CREATE INDEX evidence_late ON evidence (at, nid) WHERE nid < unhex(printf('%012x', at / 1000 - 3600000));
+CREATE INDEX evidence_late ON evidence (at, nid) WHERE hex(nid) < printf('%012X', at / 1000 - 3600000);
 CREATE INDEX evidence_reason ON evidence (reason, nid) WHERE reason <> '';
 
 -- Fan-outs. The members are the rows of idem whose key starts with the id. Rows are never deleted, so a late rerun is
@@ -262,7 +262,7 @@ CREATE TABLE outcome (
   cause TEXT NOT NULL DEFAULT '',        -- the cause of the suppression, the scope of the cap, or 'stop' if the provider refused after a STOP
   PRIMARY KEY (nid, ordinal)
 ) WITHOUT ROWID;
-CREATE INDEX outcome_late ON outcome (finished_at, nid) WHERE nid < unhex(printf('%012x', finished_at / 1000 - 3600000));
+CREATE INDEX outcome_late ON outcome (finished_at, nid) WHERE hex(nid) < printf('%012X', finished_at / 1000 - 3600000);
 CREATE INDEX outcome_reason ON outcome (reason, nid, d) WHERE state <> 'sent';
 CREATE INDEX outcome_spent ON outcome (spent_at) WHERE spent_at IS NOT NULL;
 CREATE INDEX outcome_state ON outcome (state, nid, d) WHERE state <> 'sent';

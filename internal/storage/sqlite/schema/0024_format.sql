@@ -116,8 +116,8 @@ DROP TABLE old_tally;
 PRAGMA secure_delete = ON;
 
 -- Step: preparing archives and the list of API keys
-CREATE INDEX outcome_late ON outcome (finished_at, nid) WHERE nid < unhex(printf('%012x', finished_at / 1000 - 3600000));
-CREATE INDEX evidence_late ON evidence (at, nid) WHERE nid < unhex(printf('%012x', at / 1000 - 3600000));
+CREATE INDEX outcome_late ON outcome (finished_at, nid) WHERE hex(nid) < printf('%012X', finished_at / 1000 - 3600000);
+CREATE INDEX evidence_late ON evidence (at, nid) WHERE hex(nid) < printf('%012X', at / 1000 - 3600000);
 CREATE TABLE key_use (
   digest  TEXT PRIMARY KEY,
   used_at INTEGER NOT NULL

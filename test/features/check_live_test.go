@@ -56,3 +56,38 @@ func TestCheckLive(t *testing.T) {
 		t.Errorf("the providers logged checks as messages: %+v", log)
 	}
 }
+
+func TestCheckLive_SendsTestMessages(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	f := o.sim.Files()
+	subscription, err := json.Marshal(o.sim.Subscription("ann"))
+	e2e.RequireNoError(t, err)
+	testkit.WriteFiles(t, o.dir, map[string]string{"browser.json": string(subscription)})
+	o.configure(fmt.Sprintf(`  expo: {app: {endpoint: %q, ca_file: %q, allow_private: true}}
+  webpush: {site: {vapid_private_key: %q, subject: "mailto:ops@example.com", endpoint: %q, allow_private: true}}`, o.sim.FCMURL(), f.CAFile, f.VAPIDPrivateKey, o.sim.HTTPURL()))
+	e2e.AddSMS(t, o.dir, o.sim)
+	e2e.ReplaceInConfig(t, o.dir, "  email:\n", fmt.Sprintf("  email:\n    acme: {smtp: \"smtp://%s\", tls: none, from: a@acme.example, tenants: [acme]}\n", testkit.FreeAddress(t)))
+
+	args := "check -live -to webpush=@browser.json"
+	for _, channel := range []string{"apns", "email", "expo", "sms", "webhook"} {
+		args += " -to '" + channel + "=" + e2e.AddressOf(o.sim, channel, 1) + "'"
+	}
+	o.want(2, "-to sms", "check -live -to email=ann@example.com -to sms=12")
+	o.want(2, "no fcm account", args+" -to fcm="+e2e.AddressOf(o.sim, "fcm", 1))
+	o.want(2, "require -live", "check -to email=ann@example.com")
+	// The customer's broken account fails its check, but gets no message.
+	output := o.want(3, "1 account failed", args)
+	if strings.Count(output, "test message") != 6 || strings.Count(output, ": sent") != 6 || len(o.sim.Effects()) != 6 {
+		t.Errorf("got %d messages and\n%s\nwant one on each channel", len(o.sim.Effects()), output)
+	}
+
+	o.configure(`only: ["*@example.com"]`)
+	o.want(3, "the allowlist blocks", "check -live -account email.main -to email=ann@example.com -to email=bob@example.org")
+	o.want(0, "message ID: ", "check -live -account email.main -to email=ann@example.com")
+	o.sim.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultReply, Stage: simulate.StageDot, Status: 554, Reason: "5.7.1 Refused"}})
+	o.want(3, "554", "check -live -account email.main -to email=ann@example.com")
+	if got := len(o.sim.Inbox()); got != 7 {
+		t.Errorf("got %d messages, want 7", got)
+	}
+}

@@ -183,3 +183,31 @@ func TestChangelog_UndoEarlierRoles(t *testing.T) {
 	r.wantOutput(`psql -At "$OWNER_URL" -c "SELECT has_database_privilege('public', 'notifier', 'TEMPORARY'),
 		has_table_privilege('notifier_reader', 'shop', 'SELECT'), has_table_privilege('notifier_reader', 'outcome', 'SELECT')"`, "t|f|t")
 }
+
+// The page's settings and commands give a project two nodes with keys, an outbox and an alarm.
+func TestNodesPage_TwoNodes(t *testing.T) {
+	e2e.RequireFullRun(t)
+	t.Parallel()
+	var heartbeats atomic.Int32
+	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { heartbeats.Add(1) }))
+	defer service.Close()
+	r := newRunbook(t)
+	app := r.useNewPostgres().Database(t)
+	page := e2e.ReadManualPage(t, nodesPage)
+	settings := regexp.MustCompile(`(?m)^(heartbeat_url|outbox): .*\n`).FindAllString(page, -1)
+	r.useRedis(servertest.NewRedis(t).URL())
+	config := strings.Replace(r.run("cat notifier.yaml"), r.ports.Replace(`{http: "127.0.0.1:8080", grpc: "127.0.0.1:8090"}`), `{http: "${LISTEN}"}`, 1)
+	testkit.WriteFiles(t, r.dir, map[string]string{e2e.ConfigName: config + "\n" + strings.Join(settings, ""), "app-url": app})
+	r.export("DATABASE_URL", app)
+	r.run(regexp.MustCompile("notifier relay -schema[^`]*").FindString(page))
+	r.follow(nodesPage, "keys")
+	r.export("HEARTBEAT_URL", service.URL)
+	r.run("env LISTEN=127.0.0.1:8080 notifier serve &")
+	r.run("env LISTEN=127.0.0.1:8081 notifier serve &")
+
+	e2e.ExecSQL(t, app, `INSERT INTO notifier_outbox (message) VALUES ('{"key": "k", "type": "order_shipped", "recipient": "u_42",
+		"to": {"email": "ann@example.com"}, "data": {"order_id": "42", "carrier": "DHL"}}')`)
+	r.wantOutput("curl -s 'http://127.0.0.1:2080/_simulate/inbox?wait=1m'", "ann@example.com")
+	testkit.Eventually(t, "both nodes have sent a heartbeat", func() bool { return heartbeats.Load() >= 2 })
+	r.wantOutput("notifier keys list", "archive")
+}

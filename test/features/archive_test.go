@@ -13,7 +13,7 @@ import (
 )
 
 // countArchived counts the records of each delivery, and fails if a line is incomplete.
-func (o *operator) countArchived() map[string]int {
+func (o *adminShell) countArchived() map[string]int {
 	counts := map[string]int{}
 	for _, name := range o.list("archive") {
 		if strings.HasPrefix(name, ".") {
@@ -34,7 +34,7 @@ func TestArchive_SurvivesKillsAndAFullDisk(t *testing.T) {
 	for _, store := range []string{"sqlite", "postgres"} {
 		t.Run(store, func(t *testing.T) {
 			t.Parallel()
-			o := newOperator(t)
+			o := newAdminShell(t)
 			if store == "postgres" {
 				o.dir = e2e.NodeFolder(t, o.dir, servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).URL())
 				o.want(0, "applied", "migrate")
@@ -67,7 +67,7 @@ func TestArchive_SurvivesKillsAndAFullDisk(t *testing.T) {
 func TestArchive_KeepsTenantsApart(t *testing.T) {
 	e2e.RequireFullRun(t)
 	t.Parallel()
-	o := newOperator(t)
+	o := newAdminShell(t)
 	keys := map[string]string{}
 	for _, tenant := range []string{"default", "acme"} {
 		keys[tenant] = "export NOTIFIER_API_KEY=" + lastMatch(keyPattern, o.want(0, "added", fmt.Sprintf("keys add -name %s -tenant %[1]s -scopes send,read,export -types note", tenant)))

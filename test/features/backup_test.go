@@ -13,7 +13,7 @@ import (
 )
 
 // wantRotation kills "backup -dir" at random, and runs it on a full disk. Each file that has a name must be complete.
-func (o *operator) wantRotation(isComplete func(name string) bool) {
+func (o *adminShell) wantRotation(isComplete func(name string) bool) {
 	const backup = "backup -dir backups -keep 2"
 	o.want(0, "backed up", backup)
 	first := o.list("backups")
@@ -45,7 +45,7 @@ func (o *operator) wantRotation(isComplete func(name string) bool) {
 func TestBackup_RotatesSQLite(t *testing.T) {
 	e2e.RequireFullRun(t)
 	t.Parallel()
-	o := newOperator(t)
+	o := newAdminShell(t)
 	node := o.startNode()
 	node.AwaitFinished(node.MustSendBatch(e2e.PushMessages(o.sim, 0, 100)))
 	testkit.WriteFiles(t, o.dir, map[string]string{"trial/notifier.yaml": "ledger: sqlite:notifier.db\n"})

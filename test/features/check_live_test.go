@@ -1,12 +1,15 @@
 package features
 
 import (
+	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/e2e"
 )
@@ -59,7 +62,7 @@ func TestCheckLive(t *testing.T) {
 
 func TestCheckLive_SendsTestMessages(t *testing.T) {
 	t.Parallel()
-	o := newOperator(t)
+	o := newAdminShell(t)
 	f := o.sim.Files()
 	subscription, err := json.Marshal(o.sim.Subscription("ann"))
 	e2e.RequireNoError(t, err)

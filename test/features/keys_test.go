@@ -19,7 +19,7 @@ const keyPattern = `(ntk_\w+)`
 func TestKeys_ApplyWithoutAReload(t *testing.T) {
 	e2e.RequireFullRun(t)
 	t.Parallel()
-	o := newOperator(t)
+	o := newAdminShell(t)
 	o.export("NOTIFIER_API_KEY", lastMatch(keyPattern, o.want(0, "first API key", "keys add -name admin -scopes operate,read")))
 	node := o.startNode()
 	key := lastMatch(keyPattern, o.want(0, "added", "keys add -name orders -scopes read"))
@@ -52,7 +52,7 @@ func TestKeys_ApplyWithoutAReload(t *testing.T) {
 func TestKeys_EditsAreAtomic(t *testing.T) {
 	e2e.RequireFullRun(t)
 	t.Parallel()
-	o := newOperator(t)
+	o := newAdminShell(t)
 	testkit.WriteFiles(t, o.dir, map[string]string{"api_keys.yaml": "# Ask Ann first.\n"})
 	e2e.RequireNoError(t, os.Chmod(o.path("api_keys.yaml"), 0o640))
 	var adding sync.WaitGroup
@@ -84,7 +84,7 @@ func TestKeys_EditsAreAtomic(t *testing.T) {
 
 func TestKeys_RemoveRefuses(t *testing.T) {
 	t.Parallel()
-	o := newOperator(t)
+	o := newAdminShell(t)
 	o.want(0, "added", "keys add -name only -scopes read")
 	o.want(1, "the last API key", "keys remove only")
 	o.configure("api_keys: [{name: git, tenant: default, scopes: [read], sha256: " + testkit.HashKey("git") + "}]")

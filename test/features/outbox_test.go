@@ -53,7 +53,7 @@ func TestOutbox_RaisesAndEndsTheAlarm(t *testing.T) {
 		}
 	}))
 	defer service.Close()
-	o := newOperator(t)
+	o := newAdminShell(t)
 	o.configure(fmt.Sprintf("outbox: {source: %q}", app))
 	node.Store(o.startNode())
 	s := node.Load()
@@ -87,7 +87,7 @@ func TestOutbox_OldRows(t *testing.T) {
 	e2e.ExecSQL(t, app, "UPDATE notifier_outbox SET state = CASE id WHEN 1 THEN 'dead' ELSE 'accepted' END")
 	insertRows(t, app, 6002, 6002, "40 minutes")
 	insertRows(t, app, 6003, 6003, "20 minutes")
-	o := newOperator(t)
+	o := newAdminShell(t)
 	testkit.WriteFiles(t, o.dir, map[string]string{"policies/note.yaml": o.read("policies/note.yaml") + "dedupe_window: 30m\n"})
 	o.configure(fmt.Sprintf("outbox: {source: %q, keep: 168h}", app))
 	node := o.startNode()
@@ -105,7 +105,7 @@ func TestOutbox_TwoNodesAndACopy(t *testing.T) {
 	app := s.server.Database(t)
 	e2e.ExecSQL(t, app, outbox.Schema)
 	s.configure(fmt.Sprintf("outbox: {source: %q}", app))
-	copied := *s.operator
+	copied := *s.adminShell
 	copied.dir = t.TempDir()
 	e2e.RequireNoError(t, os.CopyFS(copied.dir, os.DirFS(s.dir)))
 	first, second := s.startNode(), s.startNode()

@@ -18,7 +18,7 @@ import (
 
 // postgresSite is a project for a private Postgres server that requires passwords and logs its DDL.
 type postgresSite struct {
-	*operator
+	*adminShell
 	server   *servertest.Postgres
 	ownerURL string
 }
@@ -36,7 +36,7 @@ func forEachAdministrator(t *testing.T, test func(*postgresSite)) {
 }
 
 func newPostgresSite(t *testing.T, attributes string) *postgresSite {
-	s := &postgresSite{operator: newOperator(t), server: servertest.NewPostgres(t)}
+	s := &postgresSite{adminShell: newAdminShell(t), server: servertest.NewPostgres(t)}
 	var rules string
 	c, err := pgx.Connect(t.Context(), s.server.URL())
 	e2e.RequireNoError(t, err)

@@ -1,10 +1,13 @@
 package manual
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/notifier/notifier/internal/testkit"

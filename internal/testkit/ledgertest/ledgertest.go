@@ -112,6 +112,7 @@ func Run(t *testing.T, open Open) {
 		{"probe", probeRows},
 		{"attachments", attachmentRows},
 		{"transcripts", transcriptRows},
+		{"changes", changeRows},
 		{"region", regionRows},
 		{"property", propertyRows},
 	} {

@@ -19,33 +19,33 @@ import (
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
-// operator runs commands in a project's directory.
-type operator struct {
+// adminShell runs commands in a project's directory.
+type adminShell struct {
 	t   *testing.T
 	dir string
 	sim *simulate.Server
 	env []string
 }
 
-// newOperator returns an operator of a SQLite project with the type note.
-func newOperator(t *testing.T) *operator {
+// newAdminShell returns a shell in a SQLite project with the type note.
+func newAdminShell(t *testing.T) *adminShell {
 	sim := e2e.StartProviders(t)
 	dir := e2e.WriteInstallation(t, sim, 0, map[string]string{"note": e2e.QuickPolicy(notifier.OrderSendFirst, 0)})
-	return &operator{t: t, dir: dir, sim: sim, env: []string{testkit.AllowKeyless, e2e.ListenVariable + "=127.0.0.1:0"}}
+	return &adminShell{t: t, dir: dir, sim: sim, env: []string{testkit.AllowKeyless, e2e.ListenVariable + "=127.0.0.1:0"}}
 }
 
-func (o *operator) export(name, value string) { o.env = append(o.env, name+"="+value) }
+func (o *adminShell) export(name, value string) { o.env = append(o.env, name+"="+value) }
 
-func (o *operator) path(name string) string { return filepath.Join(o.dir, name) }
+func (o *adminShell) path(name string) string { return filepath.Join(o.dir, name) }
 
 // read returns a file's content, or "" if it is missing.
-func (o *operator) read(name string) string {
+func (o *adminShell) read(name string) string {
 	text, _ := os.ReadFile(o.path(name))
 	return string(text)
 }
 
 // list returns the names in a directory, including hidden ones.
-func (o *operator) list(dir string) (names []string) {
+func (o *adminShell) list(dir string) (names []string) {
 	entries, _ := os.ReadDir(o.path(dir))
 	for _, e := range entries {
 		names = append(names, e.Name())
@@ -54,12 +54,12 @@ func (o *operator) list(dir string) (names []string) {
 }
 
 // configure appends a setting to notifier.yaml.
-func (o *operator) configure(line string) {
+func (o *adminShell) configure(line string) {
 	testkit.WriteFiles(o.t, o.dir, map[string]string{e2e.ConfigName: o.read(e2e.ConfigName) + line + "\n"})
 }
 
 // startNode starts a server, and points the commands at it.
-func (o *operator) startNode() *e2e.Server {
+func (o *adminShell) startNode() *e2e.Server {
 	s := e2e.NewServer(o.t, testkit.Binary(o.t), o.dir)
 	s.Start()
 	o.export("NOTIFIER_SERVER", s.URL())
@@ -67,7 +67,7 @@ func (o *operator) startNode() *e2e.Server {
 }
 
 // runFor runs a command after some shell code, and kills it at the limit. code is then -1.
-func (o *operator) runFor(limit time.Duration, prelude, args string) (output string, code int) {
+func (o *adminShell) runFor(limit time.Duration, prelude, args string) (output string, code int) {
 	o.t.Helper()
 	bin := testkit.Binary(o.t)
 	ctx, cancel := context.WithTimeout(o.t.Context(), limit)
@@ -86,12 +86,12 @@ func (o *operator) runFor(limit time.Duration, prelude, args string) (output str
 }
 
 // want runs a command, checks its exit code and a part of its output, and returns the output.
-func (o *operator) want(wantCode int, text, args string) string {
+func (o *adminShell) want(wantCode int, text, args string) string {
 	o.t.Helper()
 	return o.wantAfter("", wantCode, text, args)
 }
 
-func (o *operator) wantAfter(prelude string, wantCode int, text, args string) string {
+func (o *adminShell) wantAfter(prelude string, wantCode int, text, args string) string {
 	o.t.Helper()
 	output, code := o.runFor(testkit.Timeout, prelude, args)
 	if code != wantCode || !strings.Contains(output, text) {
@@ -101,14 +101,14 @@ func (o *operator) wantAfter(prelude string, wantCode int, text, args string) st
 }
 
 // wantFullDiskFails runs a command whose writes to files fail, as on a full disk.
-func (o *operator) wantFullDiskFails(args string) {
+func (o *adminShell) wantFullDiskFails(args string) {
 	o.t.Helper()
 	o.wantAfter("ulimit -f 0", 1, "file too large", args)
 }
 
 // killUntilDone kills a command at later and later random times, until it exits by itself. It calls check after each kill,
 // and returns the output of all runs and the last exit code.
-func (o *operator) killUntilDone(args string, check func()) (output string, code int) {
+func (o *adminShell) killUntilDone(args string, check func()) (output string, code int) {
 	o.t.Helper()
 	for limit, kills := 5*time.Millisecond, 0; limit < testkit.Timeout; kills++ {
 		out, code := o.runFor(limit, "", args)

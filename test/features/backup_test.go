@@ -92,7 +92,8 @@ func TestRestore_LoadsAllOrNothing(t *testing.T) {
 		s.send(50)
 		s.sql("notifier", `INSERT INTO choice VALUES ('\.'), ('SET transaction_timeout = 0;'), ('COPY a FROM stdin;')`, "UPDATE outcome SET provider_status = repeat('x', 70000)")
 		want := e2e.QueryNumber(s.t, s.url("notifier"), describeLedger)
-		s.sql("notifier", "CREATE TABLE \"Orders\" (id serial)", "CREATE VIEW report AS SELECT count(*) FROM pause", "CREATE EXTENSION pg_stat_statements")
+		s.sql("notifier", "CREATE TABLE \"Orders\" (id serial)", "CREATE VIEW report AS SELECT count(*) FROM pause", "CREATE EXTENSION pg_stat_statements",
+			"CREATE SCHEMA shop CREATE TABLE outcome (id int)", "SELECT lo_create(0)")
 		s.want(0, "backed up", "backup ledger.dump")
 		s.want(1, "already has a ledger", "restore ledger.dump")
 

@@ -87,7 +87,7 @@ func TestCheckLive_SendsTestMessages(t *testing.T) {
 
 	o.configure(`only: ["*@example.com"]`)
 	o.want(3, "the allowlist blocks", "check -live -account email.main -to email=ann@example.com -to email=bob@example.org")
-	o.want(0, "message ID: ", "check -live -account email.main -to email=ann@example.com")
+	o.want(0, "sent; response: 250", "check -live -account email.main -to email=ann@example.com")
 	o.sim.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultReply, Stage: simulate.StageDot, Status: 554, Reason: "5.7.1 Refused"}})
 	o.want(3, "554", "check -live -account email.main -to email=ann@example.com")
 	if got := len(o.sim.Inbox()); got != 7 {

@@ -26,7 +26,7 @@ func TestKeys_ApplyWithoutAReload(t *testing.T) {
 	o.want(0, "added", "keys add -name idle -scopes read")
 	awaitStatus := func(want int) {
 		testkit.Eventually(t, fmt.Sprint("the key gets ", want), func() bool {
-			req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, node.URL()+"/v1/pauses", nil)
+			req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, node.URL()+"/v1/notifications", nil)
 			req.Header.Set("Authorization", "Bearer "+key)
 			res, err := testkit.Client.Do(req)
 			return err == nil && res.Body.Close() == nil && res.StatusCode == want

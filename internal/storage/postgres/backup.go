@@ -33,8 +33,13 @@ func Backup(ctx context.Context, url string, w io.Writer) error {
 	if address.Query.Get("sslmode") == "verify-full" && !address.Query.Has("sslrootcert") && major >= 16 {
 		address.Query.Set("sslrootcert", "system") // as for the nodes
 	}
-	// Selecting the ledger's tables instead would omit its functions, and a partition that a node creates meanwhile.
-	args := []string{"--format=custom", "--no-password", "--schema=" + pgx.Identifier{source.schema}.Sanitize(), "--dbname=" + address.String()}
+	// Selecting the ledger's tables would omit its functions, and a partition that a node creates meanwhile. Selecting the
+	// schema public would add a CREATE SCHEMA, on which a plain pg_restore fails. Selecting an extension, here one that
+	// is built in, omits the others and everything outside schemas.
+	args := []string{"--format=custom", "--no-password", "--extension=plpgsql", "--dbname=" + address.String()}
+	for _, name := range source.otherSchemas {
+		args = append(args, "--exclude-schema="+pgx.Identifier{name}.Sanitize())
+	}
 	for _, name := range source.others {
 		args = append(args, "--exclude-table="+pgx.Identifier{source.schema, name}.Sanitize())
 	}
@@ -47,13 +52,15 @@ type backupSource struct {
 	schema string
 	major  int
 	// others lists the schema's tables, views and sequences that are not the ledger's.
-	others []string
+	others       []string
+	otherSchemas []string
 }
 
 func inspectForBackup(ctx context.Context, url string) (s backupSource, err error) {
 	const inspect = `SELECT n.nspname, current_setting('server_version_num')::int / 10000,
 			pg_has_role(c.relowner, 'USAGE') OR pg_has_role('pg_read_all_data', 'USAGE'),
-			array(SELECT relname::text FROM pg_class WHERE relnamespace = n.oid AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S'))
+			array(SELECT relname::text FROM pg_class WHERE relnamespace = n.oid AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S')),
+			array(SELECT nspname::text FROM pg_namespace WHERE oid <> n.oid AND nspname !~ '^pg_')
 		FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = to_regclass('attempt_end')`
 	c, err := connectForMigration(ctx, url)
 	if err != nil {
@@ -62,7 +69,7 @@ func inspectForBackup(ctx context.Context, url string) (s backupSource, err erro
 	defer func() { err = errors.Join(err, c.Close(context.WithoutCancel(ctx))) }()
 	var mayRead bool
 	var relations []string
-	switch err := c.QueryRow(ctx, inspect).Scan(&s.schema, &s.major, &mayRead, &relations); {
+	switch err := c.QueryRow(ctx, inspect).Scan(&s.schema, &s.major, &mayRead, &relations, &s.otherSchemas); {
 	case errors.Is(err, pgx.ErrNoRows):
 		return s, errors.New("the database has no ledger")
 	case err != nil:

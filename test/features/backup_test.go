@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+	"github.com/jackc/pgx/v5"
+
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/e2e"
 	"github.com/notifier/notifier/internal/testkit/servertest"
@@ -66,21 +69,28 @@ func TestBackup_RotatesPostgres(t *testing.T) {
 	s.wantAfter("PATH=/nonexistent", 1, "install postgresql-client-", "backup copy.dump")
 	// This pg_dump records its arguments, and then loses the end of its output.
 	testkit.WriteFiles(t, s.dir, map[string]string{"wrapper": "#!/bin/sh\necho \"$@\" >>arguments\n'" + servertest.Program(t, "pg_dump") +
-		"' \"$@\" >whole\nif [ $1 = --version ]; then cat whole; else head -c $(($(wc -c <whole) - 20)) whole; fi\n"})
+		"' \"$@\" | cat >whole\nif [ $1 = --version ]; then cat whole; else head -c $(($(wc -c <whole) - 20)) whole; fi\n"})
 	s.wantAfter("mkdir bin && cp wrapper bin/pg_dump && chmod +x bin/pg_dump && PATH=$PWD/bin:$PATH", 1, "pg_restore: error", "backup copy.dump")
 	if got := s.read("arguments"); !strings.Contains(got, "notifier_owner@") || strings.Contains(got, passwordOf(s.ownerURL)) || s.read("copy.dump") != "" {
 		t.Errorf("got the arguments %q, want no password, and no file for a truncated dump", got)
 	}
 }
 
-// describeLedger is a query for a digest of the ledger's definitions, permissions and some rows.
-const describeLedger = `SELECT hashtext(string_agg(line, ',' ORDER BY line))::bigint FROM (
+// describeLedger lists the ledger's definitions, permissions and some rows.
+func (s *postgresSite) describeLedger() (lines []string) {
+	const list = `SELECT array_remove(array_agg(line ORDER BY line), NULL) FROM (
 	SELECT concat_ws(' ', relname, relkind, relispartition, reloptions, relacl, relowner::regrole) FROM pg_class WHERE relnamespace = 'public'::regnamespace
 	UNION ALL SELECT pg_get_functiondef(oid) FROM pg_proc WHERE pronamespace = 'public'::regnamespace
 	UNION ALL SELECT pg_get_triggerdef(oid) FROM pg_trigger
 	UNION ALL SELECT conname || pg_get_constraintdef(oid) FROM pg_constraint WHERE connamespace = 'public'::regnamespace AND contype <> 'n'
 	UNION ALL SELECT sequencename || last_value FROM pg_sequences
-	UNION ALL SELECT d::text FROM delivery d UNION ALL SELECT o::text FROM outcome o UNION ALL SELECT c::text FROM choice c) lines (line)`
+	UNION ALL SELECT d::text FROM delivery d UNION ALL SELECT md5(o::text) FROM outcome o UNION ALL SELECT c::text FROM choice c) lines (line)`
+	c, err := pgx.Connect(s.t.Context(), s.url("notifier"))
+	e2e.RequireNoError(s.t, err)
+	defer c.Close(s.t.Context())
+	e2e.RequireNoError(s.t, c.QueryRow(s.t.Context(), list).Scan(&lines))
+	return lines
+}
 
 // The ledger shares its schema with an application, and has rows that resemble the statements of a dump.
 func TestRestore_LoadsAllOrNothing(t *testing.T) {
@@ -91,7 +101,7 @@ func TestRestore_LoadsAllOrNothing(t *testing.T) {
 		s.want(0, "installed", "migrate -events")
 		s.send(50)
 		s.sql("notifier", `INSERT INTO choice VALUES ('\.'), ('SET transaction_timeout = 0;'), ('COPY a FROM stdin;')`, "UPDATE outcome SET provider_status = repeat('x', 70000)")
-		want := e2e.QueryNumber(s.t, s.url("notifier"), describeLedger)
+		want := s.describeLedger()
 		s.sql("notifier", "CREATE TABLE \"Orders\" (id serial)", "CREATE VIEW report AS SELECT count(*) FROM pause", "CREATE EXTENSION pg_stat_statements",
 			"CREATE SCHEMA shop CREATE TABLE outcome (id int)", "SELECT lo_create(0)")
 		s.want(0, "backed up", "backup ledger.dump")
@@ -116,8 +126,8 @@ func TestRestore_LoadsAllOrNothing(t *testing.T) {
 			if code != 0 && !strings.Contains(output, "already has a ledger") { // the last kill can follow the last commit
 				s.t.Fatal(output)
 			}
-			if e2e.QueryNumber(s.t, s.url("notifier"), describeLedger) != want || s.count("notifier", "pause WHERE cause = 'ledger_rewound'") != 1 {
-				s.t.Errorf("%s: the ledger differs from the original, or lacks its pause", restore)
+			if diff := cmp.Diff(want, s.describeLedger()); diff != "" || s.count("notifier", "pause WHERE cause = 'ledger_rewound'") != 1 {
+				s.t.Errorf("%s: the ledger lacks its pause, or differs (-original +restored):\n%s", restore, diff)
 			}
 			s.sql("postgres", "DROP DATABASE notifier WITH (FORCE)")
 		}
@@ -132,12 +142,12 @@ func TestRestore_LoadsTheDumpsOfEarlierReleases(t *testing.T) {
 	if err != nil || len(dumps) == 0 {
 		t.Fatalf("got the dumps %v, %v", dumps, err)
 	}
-	for _, dump := range e2e.SampleOrAll([]string{dumps[0], dumps[len(dumps)/2]}, dumps) {
+	for _, dump := range dumps {
 		dump, err := filepath.Abs(dump)
 		e2e.RequireNoError(t, err)
 		s.want(0, "restored the database", "setup-postgres -from '"+dump+"'")
-		if s.count("notifier", "outcome") == 0 || s.count("notifier", "pause WHERE placed_by = 'notifier restore'") != 1 {
-			t.Errorf("%s: the ledger lacks its outcomes or its pause", dump)
+		if s.count("notifier", "delivery") == 0 || s.count("notifier", "pause WHERE placed_by = 'notifier restore'") != 1 {
+			t.Errorf("%s: the ledger lacks its deliveries or its pause", dump)
 		}
 		s.sql("postgres", "DROP DATABASE notifier WITH (FORCE)")
 	}

@@ -313,5 +313,7 @@ func TestFilters_MalformedAddressStillSelects(t *testing.T) {
 func TestAdvice_NewTenant(t *testing.T) {
 	t.Parallel()
 	command := strings.Split(commandAdvice("tenant"), `"`)[1]
-	newCLI(t, nil).mustRun(strings.Fields(strings.ToLower(command))[1:]...)
+	dir := t.TempDir()
+	newCLI(t, nil).mustRun("init", dir)
+	newCLI(t, nil).mustRun(append(strings.Fields(strings.ToLower(command))[1:], "-config", filepath.Join(dir, configName))...)
 }

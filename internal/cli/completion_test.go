@@ -50,7 +50,7 @@ func TestCompletion_Bash(t *testing.T) {
 		"no word for a file":      {[]string{"check", "-config", ""}, nil},
 		"no word for a folder":    {[]string{"init", ""}, nil},
 		"a flag before a folder":  {[]string{"init", "-"}, []string{"-container", "-from", "-schemas", "-simulated", "-smtp"}},
-		"commands to explain":     {[]string{"help", "s"}, []string{"schema", "serve", "simulate", "send", "status", "suppress", "suppressions"}},
+		"commands to explain":     {[]string{"help", "s"}, []string{"schema", "serve", "setup-postgres", "simulate", "send", "status", "suppress", "suppressions"}},
 		"shells":                  {[]string{"completion", ""}, shellNames()},
 		"nothing is known":        {[]string{"nonsense", ""}, nil},
 	} {

@@ -23,7 +23,7 @@ func isContentAsPath(name string) bool {
 
 // isPathPlaceholder reports whether the placeholder of a flag or argument in the help stands for a path.
 func isPathPlaceholder(placeholder string) bool {
-	return strings.EqualFold(placeholder, "FILE") || placeholder == "DIR"
+	return strings.EqualFold(strings.Trim(placeholder, "[]"), "FILE") || placeholder == "DIR"
 }
 
 // findContentAsPath returns the flag in args that was given a file's content instead of a path, or "". It runs before

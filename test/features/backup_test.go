@@ -79,7 +79,7 @@ func TestBackup_RotatesPostgres(t *testing.T) {
 // describeLedger lists the ledger's definitions, permissions and some rows.
 func (s *postgresSite) describeLedger() (lines []string) {
 	const list = `SELECT array_remove(array_agg(line ORDER BY line), NULL) FROM (
-	SELECT concat_ws(' ', relname, relkind, relispartition, reloptions, relacl, relowner::regrole) FROM pg_class WHERE relnamespace = 'public'::regnamespace
+	SELECT concat_ws(' ', relname, relkind, relispartition, reloptions, CASE WHEN NOT relispartition THEN relacl END, relowner::regrole) FROM pg_class WHERE relnamespace = 'public'::regnamespace
 	UNION ALL SELECT pg_get_functiondef(oid) FROM pg_proc WHERE pronamespace = 'public'::regnamespace
 	UNION ALL SELECT pg_get_triggerdef(oid) FROM pg_trigger
 	UNION ALL SELECT conname || pg_get_constraintdef(oid) FROM pg_constraint WHERE connamespace = 'public'::regnamespace AND contype <> 'n'

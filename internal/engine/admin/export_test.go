@@ -164,7 +164,11 @@ func TestExport_AppliesPoliciesAndAuditsEveryBatch(t *testing.T) {
 	f := enginetest.New(t, sqlite.Open)
 	f.Log = slog.New(slog.NewTextHandler(&log, nil))
 	f.Ledger.Database = generatedTranscripts{Database: f.Ledger.Database, deliveries: 1}
-	records, _, err := newService(f).Export(t.Context(), tenant, "archive", make([]notifier.ID, 2*exportBatch+1))
+	ids := make([]notifier.ID, 2*exportBatch+1)
+	for i := range ids {
+		ids[i][0] = byte(i)
+	}
+	records, _, err := newService(f).Export(t.Context(), tenant, "archive", ids)
 	if err != nil || len(records) <= exportBatch {
 		t.Fatalf("got %d records, %v; want more than one batch", len(records), err)
 	}

@@ -55,7 +55,9 @@ func sendHeartbeat(ctx context.Context, address string) (err error) {
 		return err
 	}
 	req.Close = true
-	resp, err := http.DefaultClient.Do(req)
+	// A redirect can lead to a sign-in page, which would look like a success.
+	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	resp, err := client.Do(req)
 	if err != nil {
 		return err
 	}

@@ -32,7 +32,9 @@ func TestExamples(t *testing.T) {
 		case "simulate":
 			lines = append(lines, example+" &")
 		case "restore":
-			afterStop = []string{stopCommand, example}
+			afterStop = append([]string{stopCommand, example}, afterStop...)
+		case "keys": // the other examples would then need the key
+			afterStop = append(afterStop, example)
 		default:
 			lines = append(lines, example)
 		}

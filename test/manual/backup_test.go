@@ -219,9 +219,9 @@ func testLostPostgresLedger(t *testing.T) {
 		d.wantOutput(listChecksums, checksums)
 
 		restore.wantFailure("unset NOTIFIER_ADMIN_URL", "NOTIFIER_ADMIN_URL")
-		d.run("mv ledger.backup good.backup && touch ledger.backup")
+		d.run("mv ledger.dump good.dump && touch ledger.dump")
 		restore.wantFailure("", "too short")
-		d.run("cp backups/*.dump ledger.backup")
+		d.run("cp backups/*.dump ledger.dump")
 		d.follow(restorePage, "restore")
 		d.startNode() // with the same ledger-url
 		d.run("notifier backup with-the-same-owner.dump")
@@ -245,7 +245,7 @@ func TestRestorePage_RepeatsCancellation(t *testing.T) {
 	r.run("notifier cancel -key ann")
 	r.stopNode()
 
-	r.run("mv ledger.backup copy.db")
+	r.run("mv ledger.dump copy.db")
 	r.follow(restorePage, "sqlite")
 	r.startNode()
 	testkit.Eventually(t, "Ann's email is due and held", func() bool {

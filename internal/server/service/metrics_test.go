@@ -52,6 +52,10 @@ func TestMetrics_EachMoves(t *testing.T) {
 	delete(began, "notifier_log_lines_dropped_total")       // see TestLog_ReaderStalls in test/features
 	delete(began, "notifier_log_failing")                   // likewise
 	delete(began, "notifier_type_failing")                  // see TestFailingType_WhoSeesIt
+	if began["notifier_outbox_up"] != 1 {
+		t.Errorf("notifier_outbox_up is %v without an outbox, want 1", began["notifier_outbox_up"])
+	}
+	delete(began, "notifier_outbox_up") // see TestOutbox_RaisesAndEndsTheAlarm in test/features
 	rows := []string{"notifier_ledger_commits_total", "notifier_rate_limited_total"}
 	for _, name := range rows {
 		if _, ok := began[name]; !ok {

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/notifier/notifier/internal/storage/pgarray"
 	"github.com/notifier/notifier/internal/storage/postgresurl"
 	"github.com/notifier/notifier/internal/text/serverurl"
 )
@@ -105,7 +106,13 @@ func newPool(ctx context.Context, address string, by pooler, settings map[string
 		}
 		return hooks.before(ctx, c)
 	}
-	cfg.AfterConnect = hooks.after
+	cfg.AfterConnect = func(ctx context.Context, c *pgx.Conn) error {
+		pgarray.Register(c.TypeMap())
+		if hooks.after == nil {
+			return nil
+		}
+		return hooks.after(ctx, c)
+	}
 	cfg.HealthCheckPeriod = 5 * time.Second
 	by.configurePool(cfg, named.Has("default_query_exec_mode"))
 	conns, err := pgxpool.NewWithConfig(ctx, cfg)

@@ -189,6 +189,9 @@ func withoutNulls(v any) (lean any, had bool) {
 // appendCanonical appends v as canonical JSON (RFC 8785), except that integers keep all
 // their digits. Stored fingerprints depend on these exact bytes.
 func appendCanonical(b []byte, v any) ([]byte, error) {
+	if plain, ok := appendPlain(b, v); ok {
+		return plain, nil
+	}
 	encoded, err := json.Marshal(v)
 	value := jsontext.Value(encoded)
 	if err == nil {

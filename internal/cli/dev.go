@@ -65,7 +65,7 @@ func (c command) dev(ctx context.Context, p *process, args []string) error {
 }
 
 func (d *devRun) run(ctx context.Context) (err error) {
-	defer d.p.tuneHeap(ctx)()
+	defer d.p.tuneHeap(ctx, 0)()
 	log := d.p.bufferOutput(func(w io.Writer) *slog.Logger {
 		return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	})

@@ -25,3 +25,12 @@ func TestGCPercent(t *testing.T) {
 		}
 	}
 }
+
+func TestPercentForGoal(t *testing.T) {
+	t.Parallel()
+	for live, want := range map[uint64]int{0: 3100, 32 << 20: 300, LoadingGoal: 0} {
+		if got := percentForGoal(live, LoadingGoal); got != want {
+			t.Errorf("with %d live bytes: got %d, want %d", live, got, want)
+		}
+	}
+}

@@ -11,7 +11,8 @@ import (
 // it, so that a search for erased data also covers compressed content.
 func WithDecompressed(file []byte) []byte {
 	all := bytes.NewBuffer(bytes.Clone(file))
-	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1)) // the option is valid
+	// With a blank dictionary, a frame yields the text that its own dictionary lacks. The options are valid.
+	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderDictRaw(1, make([]byte, 1<<20)), zstd.IgnoreChecksum(true))
 	defer decoder.Close()
 	for rest := file; ; rest = rest[1:] {
 		i := bytes.Index(rest, []byte("\x28\xb5\x2f\xfd"))

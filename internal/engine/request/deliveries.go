@@ -24,7 +24,7 @@ import (
 const maxContents = 12 << 20
 
 // buildDeliveries creates one delivery per address on the policy's channels, in the policy's order.
-// It reads in.ExpiresAt and sets in.Attachments.
+// It reads in.ExpiresAt and sets in.Attachments and in.Dictionaries.
 //
 // An invalid address does not affect the others. It gets a delivery that ends as rejected without a
 // provider request, so that operators can find it. A route skips a channel without a valid address.
@@ -52,6 +52,7 @@ func (r *Rules) buildDeliveries(p *policy.Policy, req *notifier.Request, in *led
 		if err != nil {
 			return nil, nil, err
 		}
+		r.addDictionary(in, p, pc, req.Locale, &m)
 		lists, err := r.buildAddressLists(p, i, addresses, m.Content)
 		if err != nil {
 			return nil, nil, err

@@ -27,26 +27,34 @@ type Message struct {
 }
 
 // Message renders one channel of a type with the request's data, locale and time zone.
-func (r *Rules) Message(p *policy.Policy, pc *policy.Channel, req *notifier.Request) (Message, error) {
-	kind := r.Kinds[pc.Channel]
-	if kind == nil {
-		return Message{}, &notifier.Error{Code: notifier.CodeInternal, Message: fmt.Sprintf("the channel %s is not configured", pc.Channel)}
+func (r *Rules) Message(p *policy.Policy, pc *policy.Channel, req *notifier.Request) (m Message, err error) {
+	if r.Kinds[pc.Channel] == nil {
+		return m, &notifier.Error{Code: notifier.CodeInternal, Message: fmt.Sprintf("the channel %s is not configured", pc.Channel)}
 	}
 	t := r.Templates.Find(pc.Template, pc.Channel, req.Locale)
 	if t == nil {
-		return Message{}, &notifier.Error{Code: notifier.CodeTemplateFailed, Field: "type",
+		return m, &notifier.Error{Code: notifier.CodeTemplateFailed, Field: "type",
 			Message: fmt.Sprintf("the type %q has no template %q for %s", p.Type, pc.Template, pc.Channel)}
 	}
-	fields, err := renderTemplate(t, req, markTableCells(p, req, TemplateData(p, pc.Channel, r.PublicURL, req.Data)))
-	if err != nil {
-		return Message{}, err
-	}
-	m := Message{File: t.File, Version: t.Version()}
-	if m.Content, err = kind.Prepare(fields); err != nil {
-		return m, withTemplateFile(t.Place(), err)
+	m = Message{File: t.File, Version: t.Version()}
+	if m.Content, err = r.renderContent(t, p, pc, req); err != nil {
+		return m, err
 	}
 	m.CollapseID, err = pc.CollapseID(markTableCells(p, req, req.Data))
 	return m, err
+}
+
+// renderContent renders t, and has the channel validate and encode the result.
+func (r *Rules) renderContent(t *templates.Template, p *policy.Policy, pc *policy.Channel, req *notifier.Request) (notifier.Content, error) {
+	fields, err := renderTemplate(t, req, markTableCells(p, req, TemplateData(p, pc.Channel, r.PublicURL, req.Data)))
+	if err != nil {
+		return nil, err
+	}
+	content, err := r.Kinds[pc.Channel].Prepare(fields)
+	if err != nil {
+		return nil, withTemplateFile(t.Place(), err)
+	}
+	return content, nil
 }
 
 // renderTemplate renders t. If it fails only because the time zone is unknown, the error names the request's time_zone

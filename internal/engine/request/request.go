@@ -33,6 +33,8 @@ type Rules struct {
 	Access map[notifier.Channel]AccountAccess
 	// PublicURL is the base URL of links in emails, without a trailing slash.
 	PublicURL string
+	// Dictionaries must be replaced along with Policies and Templates. If it is nil, intents have no dictionaries.
+	Dictionaries *Dictionaries
 }
 
 // Intent validates and renders a request and attaches the policy's terms. ignored

@@ -7,6 +7,7 @@ const (
 	PauseRelease        = "release of paused deliveries"
 	KeyDeletion         = "idempotency key deletion"
 	SecretErasure       = "secret erasure"
+	DictionaryDeletion  = "dictionary deletion"
 	Indexing            = "search indexing"
 	RecordRetention     = "record retention"
 	IndexRetention      = "search index retention"

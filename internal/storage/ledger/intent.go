@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/compression"
 )
 
 // Intent is a validated, rendered notification that is ready to be stored by the ledger's
@@ -35,6 +36,8 @@ type Intent struct {
 	// Stored.Replayed is false if the key is not found.
 	ReplayOnly bool
 	Deliveries []notifier.Delivery // ID, AcceptedAt and SendAt are set by the ledger
+	// Dictionaries holds the dictionaries for compressing large content, by Terms.TemplateVersion. It is optional.
+	Dictionaries map[string]*compression.Dictionary
 	// Attachments are stored once, for the deliveries that have Terms.Attachments.
 	Attachments []notifier.Attachment
 	// Lease optionally assigns deliveries to a worker in the same commit that stores them.

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/compression"
 	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
@@ -41,6 +42,10 @@ func (l *Ledger) Accept(ctx context.Context, intents []ledger.Intent) ([]ledger.
 	}
 	a := acceptCall{l: l, extra: extra, intents: intents, out: make([]ledger.Stored, len(intents))}
 	a.floor, a.tails = l.ids.nextSuffixes(len(intents))
+	a.contents = make([][]compression.Value, len(intents))
+	for i := range intents {
+		a.contents[i] = l.codec.Compress(intents[i].Deliveries, intents[i].Dictionaries)
+	}
 	a.collectFirstLeases()
 	for i := range intents {
 		a.open = append(a.open, i)
@@ -101,6 +106,8 @@ type acceptCall struct {
 	intents []ledger.Intent
 	out     []ledger.Stored
 	extra   *extension // nil for most batches
+	// contents holds the stored form of the content, by intent and delivery.
+	contents [][]compression.Value
 	// first lists the deliveries to lease in the same commit. subjects lists the addresses and recipients to check for
 	// them, and held has the active suppressions that were found.
 	first         []*notifier.Delivery
@@ -170,10 +177,11 @@ const acceptFacts = `WITH s AS MATERIALIZED (
 			d.first AND NOT coalesce(w.send_at > ` + sqlNow + `, false) AND d.expires_at > ` + sqlNow + ` AS leased
 		FROM (SELECT unnest($16::int[]) AS idx, unnest($17::int[]) AS ordinal, unnest($18::smallint[]) AS lane, unnest($19::int[]) AS terms,
 			unnest($20::text[]) AS caps, unnest($21::bytea[]) AS address, unnest($22::bytea[]) AS content, unnest($23::bytea[]) AS collapse_id,
-			unnest($24::bytea[]) AS effect_key, unnest($25::timestamptz[]) AS expires_at, unnest($26::int[]) AS lease_ms, unnest($27::bool[]) AS first) d
+			unnest($24::bytea[]) AS effect_key, unnest($25::timestamptz[]) AS expires_at, unnest($26::int[]) AS lease_ms, unnest($27::bool[]) AS first,
+			unnest($32::bigint[]) AS dictionary) d
 		JOIN w ON w.idx = d.idx),
-	d AS (INSERT INTO delivery (nid, send_at, ordinal, terms, lane, caps, address, content, collapse_id, effect_key)
-		SELECT nid, due, ordinal, terms, lane, caps, address, content, collapse_id, effect_key FROM x),`
+	d AS (INSERT INTO delivery (nid, send_at, ordinal, terms, lane, caps, address, content, dictionary, collapse_id, effect_key)
+		SELECT nid, due, ordinal, terms, lane, caps, address, content, nullif(dictionary, 0), collapse_id, effect_key FROM x),`
 
 // acceptQueue ends the accept statement. It queues the deliveries in the CTE y.
 const acceptQueue = `
@@ -201,7 +209,7 @@ func (a *acceptCall) insertIntents(ctx context.Context, which []int) (stored map
 		if err := in.add(ctx, a.l, i, a.tails[i], &a.intents[i]); err != nil {
 			return nil, err
 		}
-		if err := de.add(ctx, a.l, i, &a.intents[i]); err != nil {
+		if err := de.add(ctx, a.l, i, &a.intents[i], a.contents[i]); err != nil {
 			return nil, err
 		}
 		if o := a.intents[i].Lease.Owner; o != "" {
@@ -226,11 +234,12 @@ func (a *acceptCall) insertIntents(ctx context.Context, which []int) (stored map
 	statement, args := acceptSQL, []any{a.l.clockArgument(), a.floor, in.idx, in.tail, in.tenant, in.key, in.recipient, in.ord,
 		in.policy, in.fingerprint, in.parts, in.sendAt, in.expiresAt, in.keep, in.deliveries,
 		de.idx, de.ch, de.lane, de.terms, de.caps, de.address, de.content, de.collapse, de.effect, de.expiresAt, de.lease, de.first, owner,
-		a.subjects, a.replySubjects, in.label}
+		a.subjects, a.replySubjects, in.label, de.dictionary}
 	if a.extra != nil {
 		statement, args = acceptExtendedSQL, append(args, a.extra.args()...)
 	}
 	statement, args = a.scheduleErasures(statement, args)
+	statement, args = a.storeDictionaries(statement, args)
 	var inserted insertedIntents
 	if a.hasResends(which) {
 		inserted, err = a.insertAndLinkResends(ctx, conn, statement, args)
@@ -345,9 +354,11 @@ type deliveryColumns struct {
 	content, address, collapse, effect [][]byte
 	expiresAt                          []pgtype.Timestamptz
 	first                              []bool
+	// dictionary ends with the last delivery that has one. The statement pads it with NULL.
+	dictionary []int64
 }
 
-func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *ledger.Intent) error {
+func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *ledger.Intent, contents []compression.Value) error {
 	for ch := range in.Deliveries {
 		d := &in.Deliveries[ch]
 		first, queue := in.Lease.Owner != "" && ch < in.Lease.Count, d.Lane
@@ -377,10 +388,14 @@ func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *ledger.
 		if expires.IsZero() {
 			expires = in.ExpiresAt
 		}
+		if dictionary := contents[ch].Dictionary; dictionary != nil {
+			c.dictionary = append(c.dictionary, make([]int64, len(c.idx)-len(c.dictionary))...)
+			c.dictionary = append(c.dictionary, dictionary.Hash())
+		}
 		c.idx, c.ch, c.terms, c.lane = append(c.idx, int32(i)), append(c.ch, int32(ch)), append(c.terms, terms), append(c.lane, lane)
 		c.caps, c.address = append(c.caps, caps), append(c.address, address)
 		c.collapse, c.effect = append(c.collapse, packCollapse(d.CollapseID, d.EffectKey)), append(c.effect, packString(d.EffectKey))
-		c.content, c.expiresAt = append(c.content, d.Content), append(c.expiresAt, zeroToInfinity(expires))
+		c.content, c.expiresAt = append(c.content, contents[ch].Bytes), append(c.expiresAt, zeroToInfinity(expires))
 		c.lease = append(c.lease, int32(d.Terms.Lease.Milliseconds()))
 		c.first = append(c.first, first)
 	}

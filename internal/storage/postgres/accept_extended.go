@@ -17,21 +17,21 @@ import (
 const acceptExtendedSQL = acceptFacts + `
 	n AS (INSERT INTO notification (accepted_at, ` + acceptColumns + `, attachments, attachment_data)
 		SELECT ` + sqlNow + `, ` + acceptColumns + `,
-			($42::bytea[])[array_position($41::int[], idx)], ($43::bytea[])[array_position($41::int[], idx)] FROM w),
+			($43::bytea[])[array_position($42::int[], idx)], ($44::bytea[])[array_position($42::int[], idx)] FROM w),
 	deferred AS MATERIALIZED (SELECT x.*, f.until, f.reason FROM x
-		LEFT JOIN unnest($32::int[], $33::int[], $34::timestamptz[], $35::text[]) AS f(idx, ordinal, until, reason) USING (idx, ordinal)),
+		LEFT JOIN unnest($33::int[], $34::int[], $35::timestamptz[], $36::text[]) AS f(idx, ordinal, until, reason) USING (idx, ordinal)),
 	waits AS (INSERT INTO later (lane, nid, ordinal, send_order, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
 		SELECT lane, nid, ordinal, send_order, caps <> '', reason, 0, '', '', until, expires_at, lease_ms, terms, 0, 0, 0, '' FROM deferred WHERE until IS NOT NULL),
 	versions AS MATERIALIZED (SELECT e.*, w.nid, row_number() OVER (PARTITION BY e.digest ORDER BY e.version DESC, e.cancels DESC, e.idx) = 1 AS newest
-		FROM unnest($36::int[], $37::bytea[], $38::bigint[], $45::boolean[]) AS e(idx, digest, version, cancels) JOIN w USING (idx)),
+		FROM unnest($37::int[], $38::bytea[], $39::bigint[], $46::boolean[]) AS e(idx, digest, version, cancels) JOIN w USING (idx)),
 	entities AS (INSERT INTO entity (digest, version, nid, replaced)
 		SELECT digest, max(version), (array_agg(nid) FILTER (WHERE newest))[1],
-			substr(coalesce(string_agg(int8send(version) || uuid_send(nid), ''::bytea ORDER BY version DESC) FILTER (WHERE NOT newest), ''), 1, $46::int)
+			substr(coalesce(string_agg(int8send(version) || uuid_send(nid), ''::bytea ORDER BY version DESC) FILTER (WHERE NOT newest), ''), 1, $47::int)
 		FROM versions GROUP BY digest ORDER BY digest
 		ON CONFLICT (digest) DO UPDATE SET version = greatest(excluded.version, entity.version),
 			nid = CASE WHEN ` + supersedesSQL + ` THEN excluded.nid ELSE entity.nid END,
 			replaced = substr(CASE WHEN ` + supersedesSQL + ` THEN int8send(entity.version) || uuid_send(entity.nid)
-				ELSE int8send(excluded.version) || uuid_send(excluded.nid) END || excluded.replaced || entity.replaced, 1, $46::int)
+				ELSE int8send(excluded.version) || uuid_send(excluded.nid) END || excluded.replaced || entity.replaced, 1, $47::int)
 		RETURNING digest, version),
 	cancellations AS (INSERT INTO outcome (nid, ordinal, lane, send_order, state, reason, fence, owner, closed, tries, maybe, finished_at, called, outcome,
 			attempt_reason, provider_status, provider_id, unit)
@@ -40,7 +40,7 @@ const acceptExtendedSQL = acceptFacts + `
 		FROM versions v JOIN entities e USING (digest) JOIN x USING (idx) WHERE v.cancels),
 	routes AS (INSERT INTO route (nid, hop, deadline, due, priority)
 		SELECT w.nid, 1, o.deadline, o.deadline, o.priority
-		FROM unnest($39::int[], $40::timestamptz[], $44::text[]) AS o(idx, deadline, priority) JOIN w USING (idx)),
+		FROM unnest($40::int[], $41::timestamptz[], $45::text[]) AS o(idx, deadline, priority) JOIN w USING (idx)),
 	y AS NOT MATERIALIZED (SELECT * FROM deferred WHERE until IS NULL AND idx NOT IN (SELECT idx FROM versions WHERE cancels)),` + acceptQueue
 
 // supersedesSQL is true if the batch's newest version of an entity takes the place of the stored one. For other

@@ -13,7 +13,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/corrupt"
-	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/skew"
 )
@@ -30,42 +29,6 @@ const (
 	waitingLanesSQL = `(WITH RECURSIVE b (id) AS ((SELECT lane FROM later ORDER BY lane LIMIT 1)
 		UNION ALL SELECT (SELECT lane FROM later WHERE lane > b.id ORDER BY lane LIMIT 1) FROM b WHERE id IS NOT NULL) SELECT id FROM b WHERE id IS NOT NULL)`
 )
-
-// Lanes returns each lane that has unfinished deliveries, with its earliest due time. If all of a lane's deliveries are
-// leased, the time is one second after the first lease expires, and never in the past.
-func (l *Ledger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error) {
-	lanes, _, err := l.TimedLanes(ctx)
-	return lanes, err
-}
-
-// TimedLanes is like Lanes but also returns the ledger's current time.
-func (l *Ledger) TimedLanes(ctx context.Context) (lanes map[notifier.Lane]time.Time, now time.Time, err error) {
-	// Without lanes, the query returns one row with a null due time, so that the caller still gets the current time.
-	// A pending row of queue is due even if the clock was set back after its acceptance.
-	const list = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now)
-		SELECT t.now, coalesce(w.channel, ''), coalesce(w.account, ''), coalesce(w.priority, ''), w.due
-		FROM t LEFT JOIN LATERAL (SELECT l.channel, l.account, l.priority,
-				coalesce(least(h.due, r.due), greatest(o.until, t.now) + interval '1 second') AS due
-			FROM (` + queuedLanesSQL + ` UNION ` + waitingLanesSQL + `) b CROSS JOIN LATERAL (SELECT * FROM lane WHERE id = b.id OFFSET 0) l
-			LEFT JOIN LATERAL (SELECT least(due, t.now) AS due FROM queue q WHERE q.lane = l.id AND q.status = 0 AND q.expires_at > t.now ORDER BY q.lane, q.nid, q.ordinal LIMIT 1) h ON true
-			LEFT JOIN LATERAL (SELECT due FROM later WHERE later.lane = l.id AND later.expires_at > t.now ORDER BY later.due LIMIT 1) r ON true
-			LEFT JOIN LATERAL (SELECT min(lease_until) AS until FROM queue q WHERE h.due IS NULL AND r.due IS NULL AND q.lane = l.id AND q.status IN (1, 2)) o ON true
-			WHERE coalesce(h.due, r.due, o.until) IS NOT NULL) w ON true`
-	rows, _ := l.hot.Query(ctx, list, l.clockArgument()) // ForEachRow returns the error
-	lanes = make(map[notifier.Lane]time.Time)
-	var lane notifier.Lane
-	var due *time.Time
-	_, err = pgx.ForEachRow(rows, []any{&now, &lane.Channel, &lane.Account, &lane.Priority, &due}, func() error {
-		if due != nil {
-			flow.KeepEarliest(lanes, lane, due.UTC())
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, time.Time{}, fmt.Errorf("list account queues: %w", err)
-	}
-	return lanes, now.UTC(), nil
-}
 
 // ReadClock returns the ledger's current time. Unlike TimedLanes, it is not slowed by rows that vacuum cannot remove.
 func (l *Ledger) ReadClock(ctx context.Context) (now time.Time, err error) {

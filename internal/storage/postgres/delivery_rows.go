@@ -16,7 +16,7 @@ import (
 // deliveriesSQL reads the immutable fields of one day's deliveries. It is a separate statement because a
 // join from the queue would open every day's partitions.
 const deliveriesSQL = `SELECT d.nid, d.ordinal, d.caps, d.address, CASE WHEN $3 THEN d.content END, d.collapse_id, d.effect_key, d.send_at, d.redrive_of,
-		n.tenant, n.key, n.policy, n.recipient, n.accepted_at
+		coalesce(d.dictionary, 0), n.tenant, n.key, n.policy, n.recipient, n.accepted_at
 	FROM unnest($1::uuid[], $2::int[]) AS s(nid, ordinal)
 	CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.ordinal = s.ordinal AND f.nid BETWEEN $day OFFSET 0) d
 	CROSS JOIN LATERAL (SELECT * FROM notification g WHERE g.nid = s.nid AND g.nid BETWEEN $day OFFSET 0) n`
@@ -26,9 +26,26 @@ func (l *Ledger) readDeliveries(ctx context.Context, db querier, ids []notifier.
 	return l.queryDeliveries(ctx, db, ids, false)
 }
 
-// readDeliveriesWithContent is like readDeliveries, but also sets Content. If Postgres cannot decompress or reassemble
-// a large value, it fails the whole statement. The deliveries are then read one at a time, to find the corrupt ones.
+// readDeliveriesWithContent is like readDeliveries, but also sets Content.
 func (l *Ledger) readDeliveriesWithContent(ctx context.Context, db *pool, ids []notifier.DeliveryID) (map[notifier.DeliveryID]fact, error) {
+	out, err := l.readDeliveriesAsStored(ctx, db, ids)
+	if err != nil {
+		return nil, err
+	}
+	for id, f := range out {
+		f.Content, err = l.decompress(ctx, db, f.Content, f.dictionary)
+		if err != nil && !errors.Is(err, corrupt.Err) {
+			return nil, fmt.Errorf("read delivery %v: %w", id, err)
+		}
+		f.unreadable = errors.Join(f.unreadable, err)
+		out[id] = f
+	}
+	return out, nil
+}
+
+// readDeliveriesAsStored sets Content to its stored form. If Postgres cannot decompress or reassemble a large value, it
+// fails the whole statement. The deliveries are then read one at a time, to find the corrupt ones.
+func (l *Ledger) readDeliveriesAsStored(ctx context.Context, db *pool, ids []notifier.DeliveryID) (map[notifier.DeliveryID]fact, error) {
 	out, err := l.queryDeliveries(ctx, db, ids, true)
 	if sqlState(err) != dataCorrupted {
 		return out, err
@@ -81,7 +98,7 @@ func readDeliveriesOfDay(ctx context.Context, db querier, day int64, ids []notif
 		of                                 *uint16
 	)
 	_, err := pgx.ForEachRow(rows, []any{&nid, &f.ID.Ordinal, &f.caps, &address, &content, &collapse, &effect, &sendAt, &of,
-		&f.Tenant, &f.Key, &f.policy, &f.Recipient, &acceptedAt}, func() error {
+		&f.dictionary, &f.Tenant, &f.Key, &f.policy, &f.Recipient, &acceptedAt}, func() error {
 		f.ID.Notification, f.SendAt, f.AcceptedAt = nid, sendAt.UTC(), acceptedAt.UTC()
 		f.RedriveOf = originalDeliveryID(f.ID, of)
 		f.Content = slices.Clone(content)
@@ -97,6 +114,8 @@ type fact struct {
 	notifier.Delivery
 	policy int32
 	caps   string
+	// dictionary is the hash of the dictionary for the stored content, or zero.
+	dictionary int64
 	// unreadable describes the fields that could not be decoded, which are zero.
 	unreadable error
 }

@@ -15,9 +15,6 @@ import (
 
 const (
 	directoryEvery = 10 * time.Second
-	// directoryStretches limits the segments (ledger.Stretch) that one run adds to the search directory. It is enough
-	// for 8,000 notifications per second.
-	directoryStretches = 40
 	// stepMargin is how long a periodic job may take to notice that the clock was set back.
 	stepMargin = 5 * time.Minute
 )
@@ -49,22 +46,9 @@ func truncateDirectory(ctx context.Context, tx pgx.Tx, end int64) error {
 	return err
 }
 
-// extendDirectory adds recently accepted notifications to the directory, the search index of recipients and
-// addresses. Only one node does so at a time.
-func (l *Ledger) extendDirectory(ctx context.Context) error {
-	for range directoryStretches {
-		more, err := l.appendDirectorySegment(ctx)
-		if err != nil {
-			return fmt.Errorf("update search index: %w", err)
-		}
-		if !more {
-			return nil
-		}
-	}
-	return nil
-}
-
-func (l *Ledger) appendDirectorySegment(ctx context.Context) (more bool, err error) {
+// extendDirectory adds one segment of recently accepted notifications to the directory, the search index of recipients
+// and addresses. Only one node does so at a time.
+func (l *Ledger) extendDirectory(ctx context.Context) (more bool, err error) {
 	const (
 		turn   = `SELECT pg_try_advisory_xact_lock(hashtextextended('notifier directory', 0))`
 		insert = `INSERT INTO directory (page, since, until, entries)
@@ -94,7 +78,10 @@ func (l *Ledger) appendDirectorySegment(ctx context.Context) (more bool, err err
 		_, err = tx.Exec(ctx, insert, s.From, s.To, s.Pages[:])
 		return err
 	})
-	return more, err
+	if err != nil {
+		return false, fmt.Errorf("update search index: %w", err)
+	}
+	return more, nil
 }
 
 // readNextDirectorySegment reads the notifications that follow the directory's end, or returns nil if there are too

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -33,6 +34,13 @@ func reusePool(p *pool) *pool {
 func TokenCheckSQL(transaction int64, xmin uint32) string {
 	token := strings.NewReplacer("$5", "$1", "pg_current_xact_id()", fmt.Sprintf("'%d'::xid8", transaction)).Replace(newTokenSQL)
 	return fmt.Sprintf(`SELECT m.recent[1], %s FROM (SELECT ARRAY[%s] AS recent, '%d'::xid AS xmin) m`, isLoadedSQL, token, xmin)
+}
+
+// AgeFloors makes the ledger's last poll from the beginning seem older by d.
+func AgeFloors(l *Ledger, d time.Duration) {
+	aged := *l.currentFloors()
+	aged.fullAt = aged.fullAt.Add(-d)
+	l.floors.Store(&aged)
 }
 
 // OldestNode is the schema version of the oldest release that can run on this release's schema.

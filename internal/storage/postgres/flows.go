@@ -53,7 +53,7 @@ const maxLanes = 30_000
 type dueLanes struct {
 	turns flow.Turns
 	at    time.Time
-	// nextFull is when the search next ignores the watermarks, to find rows that were committed late.
+	// nextFull is when the search next starts at the floors instead of the watermarks, to find rows that were committed late.
 	nextFull time.Time
 	fullCost scanCost
 }
@@ -170,18 +170,23 @@ func (l *Ledger) leaseFairly(ctx context.Context, lane notifier.Lane, limit int,
 // findDueLanes updates due with the sub-lanes that may have due deliveries. Those already in the list are kept without
 // checking their rows.
 func (l *Ledger) findDueLanes(ctx context.Context, lane notifier.Lane, due *dueLanes) error {
-	const find = `SELECT l.id FROM lane l LEFT JOIN unnest($6::smallint[], $7::uuid[]) w(id, low) ON w.id = l.id
-		LEFT JOIN LATERAL (SELECT due FROM later WHERE later.lane = l.id ORDER BY later.lane, later.due LIMIT 1) r ON true
-		WHERE l.channel = $2 AND l.account = $3 AND split_part(l.priority, '/', 1) = $4 AND (l.id = ANY ($5::bigint[]) OR r.due <= ` + sqlNow + `
-			OR (SELECT true FROM queue q WHERE q.lane = l.id AND q.nid >= coalesce(w.low, '00000000000000000000000000000000') AND q.status = 0
+	// The positions do not apply if the clock was set back to before $10.
+	const find = `SELECT l.id FROM lane l LEFT JOIN (SELECT ` + positionsSQL + ` WHERE $10 <= ` + sqlNow + `) w ON w.lane = l.id
+		LEFT JOIN LATERAL (SELECT due FROM later WHERE later.lane = l.id
+			AND (later.due, later.nid) >= (coalesce(w.due, '-infinity'), coalesce(w.waiting, ` + zeroIDSQL + `)) ORDER BY later.lane, later.due, later.nid LIMIT 1) r ON true
+		WHERE l.channel = $6 AND l.account = $7 AND split_part(l.priority, '/', 1) = $8 AND (l.id = ANY ($9::bigint[]) OR r.due <= ` + sqlNow + `
+			OR (SELECT true FROM queue q WHERE q.lane = l.id AND q.nid >= coalesce(w.queued, ` + zeroIDSQL + `) AND q.status = 0
 				ORDER BY q.lane, q.nid, q.ordinal LIMIT 1)) ORDER BY l.id`
-	began := time.Now()
-	var marked []int16
-	var lows [][16]byte
-	if began.Before(due.nextFull) {
-		marked, lows = l.watermarks.list(lane)
+	began, polled := time.Now(), l.currentFloors()
+	var starts positionColumns
+	for id, start := range l.watermarks.list(lane) {
+		if !began.Before(due.nextFull) {
+			start = polled.byLane[id].position
+		}
+		starts.add(id, start)
 	}
-	rows, _ := l.hot.Query(ctx, find, l.clockArgument(), lane.Channel, lane.Account, lane.Priority, []int64(due.turns), marked, lows) // CollectRows returns the error
+	args := starts.args(l.clockArgument(), lane.Channel, lane.Account, lane.Priority, []int64(due.turns), polled.at.Add(-lateCommit))
+	rows, _ := l.hot.Query(ctx, find, args...) // CollectRows returns the error
 	ids, err := pgx.CollectRows(rows, pgx.RowTo[int64])
 	if err != nil {
 		return fmt.Errorf("find due queues: %w", err)

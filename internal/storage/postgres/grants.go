@@ -14,6 +14,7 @@ const nodeTablesSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('choice', 'SELECT INSERT', ''),
 		('consent', 'SELECT INSERT', 'status chosen_at stored_at'),
 		('delivery', 'SELECT INSERT', ''),
+		('dictionary', 'SELECT INSERT DELETE', ''),
 		('directory', 'SELECT INSERT DELETE', ''),
 		('entity', 'SELECT INSERT', 'version nid holders replaced'),
 		('event', 'SELECT INSERT DELETE', ''),

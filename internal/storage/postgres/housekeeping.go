@@ -17,13 +17,11 @@ const daysAhead = 7
 
 const (
 	partitionsEvery = time.Hour
-	// Each run scans trimPages pages (32 MB) for expired idempotency keys, which covers 100 million
-	// keys in half an hour. It deletes up to trimSlices batches of trimSlice keys, or 10,000 per
-	// second.
-	trimEvery  = 5 * time.Second
-	trimPages  = 4096
-	trimSlice  = 5000
-	trimSlices = 10
+	// Each run scans trimPages pages (32 MB) for expired idempotency keys, and deletes up to trimSlice of them. If few have
+	// expired, runs are trimEvery apart, which covers 100 million keys in half an hour.
+	trimEvery = 5 * time.Second
+	trimPages = 4096
+	trimSlice = 5000
 	// A new scan of the whole table starts after trimRest per page, and at least every maxTrimRest.
 	trimRest    = time.Second
 	maxTrimRest = time.Hour
@@ -34,8 +32,9 @@ func (l *Ledger) Housekeeping() []job.Job {
 	return []job.Job{
 		{Name: job.PauseRelease, Interval: time.Second, Critical: true, Run: job.SingleBatch(l.releasePaused)},
 		{Name: "partition creation", Interval: partitionsEvery, Timeout: time.Minute, Run: job.SingleBatch(l.makePartitions)},
-		{Name: job.KeyDeletion, Interval: trimEvery, Timeout: time.Minute, Run: job.SingleBatch(l.deleteExpiredKeys)},
-		{Name: job.Indexing, Interval: directoryEvery, Timeout: time.Minute, Run: job.SingleBatch(l.extendDirectory)},
+		{Name: job.KeyDeletion, Interval: trimEvery, Timeout: time.Minute, Paced: true, Run: l.deleteExpiredKeys},
+		{Name: job.Indexing, Interval: directoryEvery, Timeout: time.Minute, Paced: true, Run: l.extendDirectory},
+		{Name: job.DictionaryDeletion, Interval: time.Hour, Timeout: 30 * time.Minute, Run: job.SingleBatch(l.deleteUnusedDictionaries)},
 		{Name: job.SecretErasure, Interval: ledger.SecretInterval, Timeout: time.Minute, Paced: true, Run: l.eraseSecrets},
 	}
 }
@@ -98,37 +97,33 @@ const trimSQL = `DELETE FROM idem WHERE ctid = ANY (ARRAY (
 	SELECT i.ctid FROM idem i WHERE i.ctid >= $3 AND i.ctid < $4 AND i.keep_until <= $1 AND NOT ` + keyInUseSQL + `
 	LIMIT $2 FOR UPDATE OF i SKIP LOCKED))`
 
-// deleteExpiredKeys deletes expired idempotency keys that have no unfinished deliveries. Accept checks expiry
-// itself, so there is no hurry, and each call scans only the next range of pages. Each batch is a
-// short transaction that skips rows locked by other nodes.
-func (l *Ledger) deleteExpiredKeys(ctx context.Context) error {
+// deleteExpiredKeys deletes some expired idempotency keys that have no unfinished deliveries. Accept checks expiry
+// itself, so there is no hurry, and each call scans only the next range of pages. It skips rows locked by other nodes.
+func (l *Ledger) deleteExpiredKeys(ctx context.Context) (more bool, err error) {
 	now, err := l.readNow(ctx)
 	if err != nil {
-		return err
+		return false, err
 	}
 	pages, err := l.countPages(ctx, "idem")
 	if err != nil {
-		return err
+		return false, err
 	}
 	if l.keyScan.startIfDue(now, min(time.Duration(pages)*trimRest, maxTrimRest)) {
 		l.trimming.Store(true)
 	}
 	if !l.trimming.Load() {
-		return nil
+		return false, nil
 	}
 	from, to := l.trims.nextSlice(pages)
-	for range trimSlices {
-		tag, err := l.hot.Exec(ctx, trimSQL, now, trimSlice, pageStart(from), pageStart(to))
-		if err != nil {
-			return fmt.Errorf("delete expired idempotency keys: %w", err)
-		}
-		if tag.RowsAffected() < trimSlice {
-			l.trims.advanceTo(to)
-			l.trimming.Store(int64(to) < pages)
-			return nil
-		}
+	tag, err := l.hot.Exec(ctx, trimSQL, now, trimSlice, pageStart(from), pageStart(to))
+	if err != nil {
+		return false, fmt.Errorf("delete expired idempotency keys: %w", err)
 	}
-	return nil
+	if tag.RowsAffected() < trimSlice {
+		l.trims.advanceTo(to)
+		l.trimming.Store(int64(to) < pages)
+	}
+	return l.trimming.Load() && tag.RowsAffected() > 0, nil
 }
 
 // scanSchedule records when this process last began to scan a table.

@@ -235,6 +235,7 @@ func (l *Ledger) resetCachesIfServerChanged(ctx context.Context, c *pgx.Conn) er
 		clear(w.policies)
 		clear(w.policiesOf)
 		l.flows.reset()
+		l.watermarks.reset()
 	}
 	return nil
 }

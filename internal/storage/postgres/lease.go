@@ -18,37 +18,38 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// leaseSQL leases from queue and later in one statement, for each lane in $2, from its watermark in $3 and up to
-// its limit in $4. Rows of later that are due before the head of queue go first, and the others once queue is empty.
+// leaseSQL leases from queue and later in one statement, for each of the given lanes, from its position and up to its
+// limit in $6. Rows of later that are due before the head of queue go first, and the others once queue is empty.
 //
 // Besides the leases, it returns one row with fence 0 per lane. That row has the ID of the lane's first pending row in
-// queue, or zero, and whether later had due rows.
+// queue, and the due time and ID of its first due row in later. An ID is zero if there is no such row.
 //
 // ctid = ANY (ARRAY (…)) evaluates the locking subquery once, regardless of the planner's estimates. A
-// join could run it once per row and lock far more rows than the limit. The last column orders by later_due
-// because, for an EXISTS, the planner may pick later_expires and read every waiting row.
+// join could run it once per row and lock far more rows than the limit.
 const leaseSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
-	s AS MATERIALIZED (SELECT a.lane, a.low, a.n, head.nid AS head, ARRAY (SELECT ctid FROM later
-			WHERE lane = a.lane AND due <= (SELECT now FROM t) AND due < coalesce(head.due, 'infinity') AND expires_at > (SELECT now FROM t)
-			ORDER BY lane, due LIMIT a.n FOR UPDATE SKIP LOCKED) AS waiting
-		FROM (SELECT unnest($2::smallint[]) AS lane, unnest($3::uuid[]) AS low, unnest($4::int[]) AS n) a
-		LEFT JOIN LATERAL (SELECT due, nid FROM queue WHERE lane = a.lane AND status = 0 AND nid >= a.low AND expires_at > (SELECT now FROM t)
-			ORDER BY lane, nid, ordinal LIMIT 1) head ON true),
+	s AS MATERIALIZED (SELECT a.lane, a.queued AS low, a.n, head.nid AS head, first.due AS first_due, first.nid AS first, ARRAY (SELECT ctid FROM later
+			WHERE lane = a.lane AND (due, nid) >= (first.due, first.nid) AND due <= (SELECT now FROM t) AND due < coalesce(head.due, 'infinity')
+				AND expires_at > (SELECT now FROM t)
+			ORDER BY lane, due, nid LIMIT a.n FOR UPDATE SKIP LOCKED) AS waiting
+		FROM (SELECT ` + positionsSQL + `, unnest($6::int[]) AS n) a
+		LEFT JOIN LATERAL (SELECT due, nid FROM queue WHERE lane = a.lane AND status = 0 AND nid >= a.queued AND expires_at > (SELECT now FROM t)
+			ORDER BY lane, nid, ordinal LIMIT 1) head ON true
+		LEFT JOIN LATERAL (SELECT due, nid FROM later WHERE lane = a.lane AND (due, nid) >= (a.due, a.waiting) AND due <= (SELECT now FROM t)
+			AND expires_at > (SELECT now FROM t) ORDER BY lane, due, nid LIMIT 1) first ON true),
 	l AS (DELETE FROM later WHERE ctid = ANY (ARRAY (SELECT unnest(waiting) FROM s)) RETURNING *),
 	h AS (INSERT INTO queue (lane, nid, ordinal, send_order, status, capped, fence, owner, ended, leased_at, lease_until, due, expires_at, lease_ms, terms,
 			tries, maybe, fails, cancel)
-		SELECT lane, nid, ordinal, send_order, 1, capped, fence + 1, $5, '', now, now + lease_ms * interval '1 millisecond', due, expires_at, lease_ms, terms, tries, maybe, fails, cancel
+		SELECT lane, nid, ordinal, send_order, 1, capped, fence + 1, $7, '', now, now + lease_ms * interval '1 millisecond', due, expires_at, lease_ms, terms, tries, maybe, fails, cancel
 		FROM l, t
-		RETURNING lane, nid, ordinal, send_order, fence, expires_at, due, terms, tries, maybe, fails, false),
-	u AS (UPDATE queue SET status = 1, fence = fence + 1, permit_fence = NULL, owner = $5, ended = '',
+		RETURNING lane, nid, ordinal, send_order, fence, expires_at, due, terms, tries, maybe, fails, ` + zeroIDSQL + `),
+	u AS (UPDATE queue SET status = 1, fence = fence + 1, permit_fence = NULL, owner = $7, ended = '',
 			leased_at = (SELECT now FROM t), lease_until = (SELECT now FROM t) + lease_ms * interval '1 millisecond'
 		WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM s CROSS JOIN LATERAL (SELECT ctid FROM queue
 			WHERE lane = s.lane AND status = 0 AND nid >= s.low AND expires_at > (SELECT now FROM t)
 			ORDER BY lane, nid, ordinal LIMIT s.n - cardinality(s.waiting) FOR UPDATE SKIP LOCKED) x))
-		RETURNING lane, nid, ordinal, send_order, fence, expires_at, due, terms, tries, maybe, fails, false)
+		RETURNING lane, nid, ordinal, send_order, fence, expires_at, due, terms, tries, maybe, fails, ` + zeroIDSQL + `)
 	SELECT *, (SELECT now FROM t) FROM (SELECT * FROM h UNION ALL SELECT * FROM u
-		UNION ALL SELECT lane, coalesce(head, '00000000000000000000000000000000'), 0, '', 0, t.now, t.now, 0, 0, 0, 0,
-			(SELECT due FROM later WHERE lane = s.lane AND due <= t.now AND expires_at > t.now ORDER BY lane, due LIMIT 1) IS NOT NULL
+		UNION ALL SELECT lane, coalesce(head, ` + zeroIDSQL + `), 0, '', 0, t.now, coalesce(first_due, t.now), 0, 0, 0, 0, coalesce(first, ` + zeroIDSQL + `)
 		FROM s, t) x`
 
 // Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences. It
@@ -78,25 +79,30 @@ func (l *Ledger) leaseRound(ctx context.Context, lane notifier.Lane, round []flo
 		return nil, err
 	}
 	defer conn.Release()
-	lanes, lows, limits := make([]int16, len(round)), make([][16]byte, len(round)), make([]int32, len(round))
+	var starts positionColumns
+	limits := make([]int32, len(round))
 	for i, s := range round {
-		from, back := l.watermarks.leaseStart(lane, int16(s.ID))
-		if lanes[i], lows[i], limits[i] = int16(s.ID), from, int32(min(s.Limit, math.MaxInt32)); back {
-			defer l.watermarks.recordLookback(lanes[i], time.Now())
+		from, back := l.watermarks.leaseStart(lane, int16(s.ID), l.currentFloors())
+		if back {
+			defer l.watermarks.recordLookback(int16(s.ID), time.Now())
 		}
+		starts.add(int16(s.ID), from)
+		limits[i] = int32(min(s.Limit, math.MaxInt32))
 	}
+	lanes := starts.lane
 	var (
 		r       leasedRow
 		expires pgtype.Timestamptz
 		now     time.Time
-		waiting bool
+		waiting notifier.ID
 	)
-	counts, heads := make([]int, len(round)), make([]notifier.ID, len(round))
-	rows, _ := conn.Query(ctx, leaseSQL, l.clockArgument(), lanes, lows, limits, owner) // ForEachRow returns the error
+	counts, heads := make([]int, len(round)), make([]position, len(round))
+	rows, _ := conn.Query(ctx, leaseSQL, starts.args(l.clockArgument(), limits, owner)...) // ForEachRow returns the error
 	_, err = pgx.ForEachRow(rows, []any{&r.lane, (*[16]byte)(&r.ID.Notification), &r.ID.Ordinal, &r.Order, &r.Fence, &expires, &r.at, &r.terms,
-		&r.Tries, &r.Maybe, &r.Fails, &waiting, &now}, func() error {
+		&r.Tries, &r.Maybe, &r.Fails, (*[16]byte)(&waiting), &now}, func() error {
 		if i := slices.Index(lanes, r.lane); r.Fence == 0 {
-			heads[i], round[i].More = r.ID.Notification, waiting
+			heads[i] = position{queued: r.ID.Notification, waiting: waitingKey{due: r.at, id: waiting}}
+			round[i].More = !waiting.IsZero()
 		} else {
 			r.ExpiresAt, r.LeasedAt = timeOrZero(expires), now.UTC()
 			all, counts[i] = append(all, r), counts[i]+1

@@ -24,7 +24,7 @@ func TestLease_SkipsLockedRetry(t *testing.T) {
 		t.Fatal(err)
 	}
 	conn := connectDirectly(t, url)
-	for _, statement := range []string{"UPDATE later SET due = now() - interval '1 minute'", "BEGIN; SELECT FROM later FOR UPDATE"} {
+	for _, statement := range []string{"UPDATE later SET due = now()", "BEGIN; SELECT FROM later FOR UPDATE"} {
 		if _, err := conn.Exec(t.Context(), statement); err != nil {
 			t.Fatal(err)
 		}

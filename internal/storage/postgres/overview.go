@@ -49,14 +49,16 @@ func (l *Ledger) Unresolved(ctx context.Context, tenant string) (all []ledger.Un
 // StoredDelivery returns the address, effect key, terms and content of a tenant's delivery,
 // even if they are secret.
 func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error) {
-	const find = `SELECT d.address, d.effect_key, d.content, d.terms, d.caps FROM notification n JOIN delivery d ON d.nid = n.nid WHERE n.nid = $1 AND n.nid BETWEEN $day AND d.nid = $1 AND d.nid BETWEEN $day AND d.ordinal = $2 AND n.tenant = $3`
+	const find = `SELECT d.address, d.effect_key, d.content, coalesce(d.dictionary, 0), d.terms, d.caps FROM notification n JOIN delivery d ON d.nid = n.nid
+		WHERE n.nid = $1 AND n.nid BETWEEN $day AND d.nid = $1 AND d.nid BETWEEN $day AND d.ordinal = $2 AND n.tenant = $3`
 	var address, effectKey, c []byte
 	var caps string
+	var dictionary int64
 	var termsID int32
 	statements := new(pgx.Batch)
 	statements.Queue(readByKeySQL)
 	read := statements.Queue(withDayBounds(find, idDay(id.Notification)), [16]byte(id.Notification), id.Ordinal, sanitizeText(tenant))
-	read.QueryRow(func(row pgx.Row) error { return row.Scan(&address, &effectKey, &c, &termsID, &caps) })
+	read.QueryRow(func(row pgx.Row) error { return row.Scan(&address, &effectKey, &c, &dictionary, &termsID, &caps) })
 	err := l.urgentReads.SendBatch(ctx, statements).Close()
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
@@ -68,7 +70,10 @@ func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.
 	if err != nil {
 		return nil, fmt.Errorf("read the policy settings of %v: %w", id, err)
 	}
-	d := &notifier.Delivery{ID: id, Terms: terms, Content: c}
+	d := &notifier.Delivery{ID: id, Terms: terms}
+	if d.Content, err = l.decompress(ctx, l.urgentReads, c, dictionary); err != nil {
+		return nil, fmt.Errorf("read %v: %w", id, err)
+	}
 	if d.EffectKey, err = unpackString(effectKey); err != nil {
 		return nil, fmt.Errorf("decode the effect key of %v: %w", id, err)
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/batch"
+	"github.com/notifier/notifier/internal/storage/compression"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -47,10 +48,12 @@ type Ledger struct {
 	// evidenceWaits is true while one of those connections may be waiting for a locked notification.
 	evidenceWaits atomic.Bool
 
+	codec      compression.Codec
 	lookups    idCache
 	ids        idGenerator
 	lanes      laneCache
 	watermarks watermarks
+	floors     atomic.Pointer[floors]
 	backlog    backlogCache
 	sample     sendSample
 

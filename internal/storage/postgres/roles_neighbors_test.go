@@ -55,7 +55,7 @@ func TestRoles_CoverTheWholeLedger(t *testing.T) {
 	hidden := selectStrings(t, owner, `SELECT relname || '.' || attname FROM pg_class JOIN pg_attribute ON attrelid = oid WHERE relnamespace = 'public'::regnamespace
 		AND relkind IN ('r', 'p', 'v') AND NOT relispartition AND attnum > 0 AND NOT attisdropped
 		AND NOT has_column_privilege('notifier_reader', oid, attnum, 'SELECT') ORDER BY 1`)
-	want := strings.Fields(`delivery.content fanout.fingerprint link_secret.one link_secret.secret
+	want := strings.Fields(`delivery.content dictionary.content fanout.fingerprint link_secret.one link_secret.secret
 		notification.attachment_data notification.fingerprint notification.parts`)
 	if diff := cmp.Diff(want, hidden); diff != "" {
 		t.Errorf("the columns that readers cannot read (-want +got):\n%s", diff)

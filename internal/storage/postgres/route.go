@@ -211,8 +211,8 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 			FROM unnest($1::uuid[], $2::int[], $3::int[], $4::text[], $5::text[], $6::timestamptz[], $7::timestamptz[], $8::int[], $10::int[])
 				AS s(nid, ordinal, next, send_order, reason, due, expires_at, lease_ms, new_terms)
 			CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ordinal = s.ordinal OFFSET 0) d),
-		d AS (INSERT INTO delivery (nid, send_at, ordinal, terms, lane, caps, address, content, collapse_id, effect_key, redrive_of)
-			SELECT nid, $9, next, new_terms, lane, caps, address, content, collapse_id, effect_key, ordinal FROM s)
+		d AS (INSERT INTO delivery (nid, send_at, ordinal, terms, lane, caps, address, content, dictionary, collapse_id, effect_key, redrive_of)
+			SELECT nid, $9, next, new_terms, lane, caps, address, content, dictionary, collapse_id, effect_key, ordinal FROM s)
 		INSERT INTO later (lane, nid, ordinal, send_order, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
 		SELECT lane, nid, next, send_order, caps <> '', reason, 0, '', '', due, expires_at, lease_ms, new_terms, 0, 0, 0, '' FROM s`
 	if len(redrives) == 0 {

@@ -65,12 +65,21 @@ CREATE TABLE delivery (
   lane smallint NOT NULL,                -- lane.id
   caps text NOT NULL,                    -- the frequency caps, as JSON
   address bytea NOT NULL,                -- packed: the first byte is t (text), x (decoded hex) or { (JSON)
-  content bytea,
+  content bytea,                         -- the rendered message; a Zstandard frame if it is large
   collapse_id bytea,                     -- packed like address; NULL if it equals effect_key
   effect_key bytea NOT NULL,             -- identifies the message in claims and in providers' idempotency keys
   redrive_of integer,                    -- the ordinal of the delivery that this one redrives
+  dictionary bigint,                     -- dictionary.hash, if the frame needs a dictionary
   PRIMARY KEY (nid, ordinal)
 ) PARTITION BY RANGE (nid);
+CREATE INDEX delivery_dictionary ON delivery (dictionary) WHERE dictionary IS NOT NULL;
+
+-- Templates rendered with their policy's examples, for compressing content. They contain no personal data.
+CREATE TABLE dictionary (
+  hash bigint NOT NULL,                  -- the start of the text's SHA-256
+  content bytea NOT NULL,                -- a Zstandard frame
+  PRIMARY KEY (hash)
+);
 
 -- The search index of recipients and addresses. It is written in bulk, because a SQL index would slow down every
 -- acceptance.
@@ -245,7 +254,7 @@ CREATE TABLE later (
   cancel text NOT NULL,                  -- the reason of a requested cancellation, or ''
   PRIMARY KEY (nid, ordinal)
 ) WITH (autovacuum_vacuum_scale_factor=0.02, autovacuum_vacuum_cost_delay=0);
-CREATE INDEX later_due ON later (lane, due);
+CREATE INDEX later_due ON later (lane, due, nid);
 CREATE INDEX later_expires ON later (expires_at);
 
 -- The secret that encrypts unsubscribe links. Anyone who reads it can forge them.
@@ -731,7 +740,7 @@ BEGIN
     END IF;
   END LOOP;
 
-  UPDATE delivery SET content = NULL WHERE nid = ANY (finished) AND content IS NOT NULL;
+  UPDATE delivery SET content = NULL, dictionary = NULL WHERE nid = ANY (finished) AND content IS NOT NULL;
   UPDATE notification SET attachments = NULL, attachment_data = NULL WHERE nid = ANY (finished) AND attachments IS NOT NULL;
   IF NOT personal THEN
     RETURN;

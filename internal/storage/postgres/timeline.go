@@ -23,6 +23,8 @@ type timeline struct {
 	// size is the number of bytes of content and attachments that are stored, and hasFiles is true if there are attachments.
 	size     int
 	hasFiles bool
+	// dictionaries holds the hash of each record's dictionary, or zero.
+	dictionaries []int64
 	// lacksContent is true if some content was too large to be read along with its delivery.
 	lacksContent bool
 	// fileList and fileData are the stored attachments. Only readAttachments sets them.
@@ -166,15 +168,16 @@ const segmentsSQL = `substring(t.body FROM '"segments":([0-9]{1,5})')::int`
 func (t *timelineReader) readDeliveries() {
 	const facts = `SELECT l.channel, l.account, split_part(l.priority, '/', 1), d.address, d.collapse_id, d.effect_key,
 			CASE WHEN l.channel = 'sms' OR octet_length(d.content) <= $2::int THEN d.content END, d.redrive_of,
-			coalesce(octet_length(d.content), 0), (SELECT t.body FROM terms t WHERE t.id = d.terms)
+			coalesce(octet_length(d.content), 0), coalesce(d.dictionary, 0), (SELECT t.body FROM terms t WHERE t.id = d.terms)
 		FROM delivery d JOIN lane l ON l.id = d.lane
 		WHERE d.nid = s.id AND d.nid BETWEEN $day ORDER BY d.ordinal`
 	var lane notifier.Lane
 	var address, collapse, effect, content, body []byte
 	var of *uint16
 	var size int
+	var dictionary int64
 	decoded := map[string]notifier.Terms{}
-	t.forEachRow(facts, []any{&lane.Channel, &lane.Account, &lane.Priority, &address, &collapse, &effect, &content, &of, &size, &body}, func() error {
+	t.forEachRow(facts, []any{&lane.Channel, &lane.Account, &lane.Priority, &address, &collapse, &effect, &content, &of, &size, &dictionary, &body}, func() error {
 		terms, ok := decoded[string(body)]
 		if !ok {
 			terms = ledger.TimelineTerms(body)
@@ -186,6 +189,7 @@ func (t *timelineReader) readDeliveries() {
 		f.Lane, f.Content, f.RedriveOf = lane, slices.Clone(content), originalDeliveryID(f.ID, of)
 		f.Terms = terms
 		t.current.records = append(t.current.records, ledger.Record{Delivery: f.Delivery})
+		t.current.dictionaries = append(t.current.dictionaries, dictionary)
 		t.current.size += size
 		t.current.lacksContent = t.current.lacksContent || len(content) < size
 		return nil

@@ -2,15 +2,18 @@ package postgres
 
 import (
 	"context"
+	"errors"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/attachment"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// smallContent is the size up to which Transcripts reads content along with its delivery. Larger content is read only
+// smallContent is the stored size up to which Transcripts reads content along with its delivery. Larger content is read only
 // once it is known to fit.
 const smallContent = 2048
 
@@ -40,16 +43,41 @@ func (l *Ledger) Transcripts(ctx context.Context, tenant string, ids []notifier.
 	if err != nil {
 		return nil, 0, err
 	}
-	found = make([]ledger.Transcript, len(selected))
-	for i, t := range selected {
-		n, err := t.show()
+	// The selection was by stored size, so fewer may fit once they are decompressed.
+	found = make([]ledger.Transcript, 0, len(selected))
+	size := 0
+	for _, t := range selected {
+		one, err := l.buildTranscript(ctx, t)
 		if err != nil {
 			return nil, 0, err
 		}
-		files, err := attachment.Decode(t.fileList, t.fileData)
-		found[i] = ledger.Transcript{Notification: n, Records: t.records, Attachments: files, Damaged: err != nil}
+		found = append(found, one)
+		size += one.Size()
+		if size >= maxBytes {
+			return found, slices.Index(timelines, t) + 1, nil
+		}
 	}
 	return found, read, nil
+}
+
+func (l *Ledger) buildTranscript(ctx context.Context, t *timeline) (out ledger.Transcript, err error) {
+	if out.Notification, err = t.show(); err != nil {
+		return out, err
+	}
+	out.Records = t.records
+	for i := range out.Records {
+		d := &out.Records[i].Delivery
+		switch d.Content, err = l.decompress(ctx, l.reads, d.Content, t.dictionaries[i]); {
+		case errors.Is(err, corrupt.Err):
+			out.Damaged = true
+		case err != nil:
+			return out, err
+		}
+	}
+	if out.Attachments, err = attachment.Decode(t.fileList, t.fileData); err != nil {
+		out.Damaged = true
+	}
+	return out, nil
 }
 
 func (t *timelineReader) readContents() {

@@ -16,8 +16,8 @@ func TestWatermarks_BackOffOnlyWhileLookbacksStaySlow(t *testing.T) {
 		const lane = 1
 		w := newWatermarks()
 		looksBack := func() bool {
-			_, back := w.leaseStart(notifier.Lane{}, lane)
-			w.recordLease(lane, ledger.Lowest(time.Now().UnixMilli()), time.Now())
+			_, back := w.leaseStart(notifier.Lane{}, lane, new(floors))
+			w.recordLease(lane, position{queued: ledger.Lowest(time.Now().UnixMilli())}, time.Now())
 			return back
 		}
 		awaitLookback := func() {
@@ -45,7 +45,7 @@ func TestWatermarks_BackOffOnlyWhileLookbacksStaySlow(t *testing.T) {
 	})
 }
 
-func TestWatermarks_RecordLease(t *testing.T) {
+func TestNextQueuedMark(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	at := func(d time.Duration) notifier.ID { return ledger.Lowest(now.Add(d).UnixMilli()) }
@@ -57,11 +57,27 @@ func TestWatermarks_RecordLease(t *testing.T) {
 		"head in the future":        {head: at(time.Hour), want: at(-lateCommit)},
 		"lookback finds older rows": {low: at(0), head: at(-time.Hour), want: at(-time.Hour)},
 	} {
-		w := newWatermarks()
-		w.of[1] = &watermark{low: c.low}
-		w.recordLease(1, c.head, now)
-		if got := w.of[1].low; got != c.want {
+		if got := nextQueuedMark(c.low, c.head, now); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got.Time(), c.want.Time())
+		}
+	}
+}
+
+func TestNextWaitingMark(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	at := func(d time.Duration) waitingKey { return waitingKey{due: now.Add(d)} }
+	row := func(d time.Duration) waitingKey { return waitingKey{due: now.Add(d), id: notifier.ID{1}} }
+	for name, c := range map[string]struct{ low, head, want waitingKey }{
+		"follows the head":          {low: at(-time.Hour), head: row(-2 * time.Second), want: row(-2 * time.Second)},
+		"head that just became due": {low: at(-time.Hour), head: row(0), want: at(-lateCommit)},
+		"empty lane":                {low: at(-time.Hour), want: at(-lateCommit)},
+		"end of a campaign":         {low: row(-2 * time.Second), want: row(-2 * time.Second)},
+		"in the future":             {low: at(time.Second), head: row(-time.Hour)},
+		"lookback finds older rows": {low: at(-time.Minute), head: row(-time.Hour), want: row(-time.Hour)},
+	} {
+		if got := nextWaitingMark(c.low, c.head, now); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 }

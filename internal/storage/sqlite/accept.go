@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/compression"
 	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
@@ -28,11 +29,15 @@ func (l *Ledger) Accept(ctx context.Context, intents []ledger.Intent) ([]ledger.
 	if len(intents) == 0 {
 		return nil, nil
 	}
-	out, contents := make([]ledger.Stored, len(intents)), make([][][]byte, len(intents))
+	out, contents := make([]ledger.Stored, len(intents)), make([][]compression.Value, len(intents))
 	for i := range intents {
-		contents[i] = l.codec.compress(intents[i].Deliveries)
+		contents[i] = l.codec.Compress(intents[i].Deliveries, intents[i].Dictionaries)
 	}
+	dictionaries := compression.DictionariesOf(contents)
 	err := l.writeAndWait(ctx, func(w *writer) error {
+		if err := w.storeDictionaries(dictionaries); err != nil {
+			return err
+		}
 		for i := range intents {
 			var err error
 			if out[i], err = w.acceptIntent(&intents[i], contents[i]); err != nil {
@@ -49,7 +54,7 @@ func (l *Ledger) Accept(ctx context.Context, intents []ledger.Intent) ([]ledger.
 
 // acceptIntent stores one intent. If its idempotency key is still in use, nothing is queued, because the original
 // deliveries may have been sent.
-func (w *writer) acceptIntent(in *ledger.Intent, contents [][]byte) (ledger.Stored, error) {
+func (w *writer) acceptIntent(in *ledger.Intent, contents []compression.Value) (ledger.Stored, error) {
 	const win = `INSERT INTO idem (tenant, key, n, keep_until) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING`
 	if in.ReplayOnly {
 		return w.recordReplay(in)
@@ -124,7 +129,7 @@ func (w *writer) recordReplay(in *ledger.Intent) (ledger.Stored, error) {
 	return s, nil
 }
 
-func (w *writer) insertNotification(in *ledger.Intent, n int64, contents [][]byte) (ledger.Stored, error) {
+func (w *writer) insertNotification(in *ledger.Intent, n int64, contents []compression.Value) (ledger.Stored, error) {
 	const insert = `INSERT INTO notification (n, nid, deliveries, tenant, key, type, recipient, send_order, policy_version,
 		fingerprint, parts, accepted_at, send_at, expires_at, label) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
 	var label any
@@ -167,13 +172,13 @@ func (w *writer) insertNotification(in *ledger.Intent, n int64, contents [][]byt
 		}
 		leased := in.Lease.Owner != "" && i < in.Lease.Count && reason == notifier.ReasonDue && toMicrosOrNever(d.ExpiresAt) > toMicros(w.now)
 		stored := d
-		if stored.Content = contents[i]; !leased {
+		if !leased {
 			var err error
 			if stored.Lane, err = w.assignSublane(flow.KeyOf(in, &d)); err != nil {
 				return s, err
 			}
 		}
-		if err := w.enqueueDelivery(&stored, n+int64(i), due, reason, in.Lease.Owner, leased); err != nil {
+		if err := w.enqueueDelivery(&stored, contents[i], n+int64(i), due, reason, in.Lease.Owner, leased); err != nil {
 			return s, err
 		}
 		if leased {
@@ -197,10 +202,10 @@ func (w *writer) insertNotification(in *ledger.Intent, n int64, contents [][]byt
 }
 
 // enqueueDelivery stores a delivery and its queue row. Leasing it at once saves a commit when a worker is free.
-func (w *writer) enqueueDelivery(d *notifier.Delivery, row int64, due time.Time, reason notifier.Reason, owner ledger.Owner, leased bool) error {
+func (w *writer) enqueueDelivery(d *notifier.Delivery, content compression.Value, row int64, due time.Time, reason notifier.Reason, owner ledger.Owner, leased bool) error {
 	const (
-		fact = `INSERT INTO delivery (d, lane, terms, caps, address, content, collapse_id, effect_key, send_at)
-			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`
+		fact = `INSERT INTO delivery (d, lane, terms, caps, address, content, dictionary, collapse_id, effect_key, send_at)
+			VALUES (?, ?, ?, ?, ?, ?, nullif(?, 0), ?, ?, ?)`
 		queue = `INSERT INTO queue (nid, ordinal, d, lane, send_order, capped, state, reason, timed, fence, owner, ended, leased_at, lease_until,
 			due, expires_at, tries, maybe, fails, cancel) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', ?, ?, ?, ?, 0, 0, 0, '')`
 	)
@@ -220,7 +225,7 @@ func (w *writer) enqueueDelivery(d *notifier.Delivery, row int64, due time.Time,
 	if err != nil {
 		return err
 	}
-	if _, err := w.exec(fact, row, lane, terms, caps, address, []byte(d.Content), d.CollapseID, d.EffectKey, toMicros(d.SendAt)); err != nil {
+	if _, err := w.exec(fact, row, lane, terms, caps, address, content.Bytes, content.Dictionary.Hash(), d.CollapseID, d.EffectKey, toMicros(d.SendAt)); err != nil {
 		return fmt.Errorf("store a delivery: %w", err)
 	}
 	state, fence, leasedAt, until := statePending, int64(0), int64(0), int64(0)

@@ -78,7 +78,7 @@ func (w *writer) eraseNotification(id notifier.ID) error {
 
 func (w *writer) eraseContent(id notifier.ID) error {
 	return w.execForNotification(id,
-		`UPDATE delivery SET content = NULL WHERE content IS NOT NULL AND d IN `+itsDeliveries,
+		`UPDATE delivery SET content = NULL, dictionary = NULL WHERE content IS NOT NULL AND d IN `+itsDeliveries,
 		`DELETE FROM attachment WHERE nid = ?1`,
 	)
 }

@@ -109,7 +109,7 @@ func (e export) Read(ctx context.Context, table string, use func(transfer.Rows) 
 	if err != nil {
 		return err
 	}
-	values, pointers, content := make([]any, len(columns)), make([]any, len(columns)), slices.Index(columns, "content")
+	values, pointers := make([]any, len(columns)), make([]any, len(columns))
 	for i := range values {
 		pointers[i] = &values[i]
 	}
@@ -117,16 +117,6 @@ func (e export) Read(ctx context.Context, table string, use func(transfer.Rows) 
 		if !rows.Next() {
 			return nil, rows.Err()
 		}
-		if err := rows.Scan(pointers...); err != nil || content < 0 {
-			return values, err
-		}
-		if stored, ok := values[content].([]byte); ok {
-			plain, err := e.codec.decompress(stored)
-			if values[content] = []byte(plain); err != nil {
-				// Postgres cannot represent corrupt content, but also treats a delivery with an empty blob here as corrupt.
-				values[slices.Index(columns, "collapse_id")] = []byte{}
-			}
-		}
-		return values, nil
+		return values, rows.Scan(pointers...)
 	}})
 }

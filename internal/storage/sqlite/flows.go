@@ -65,7 +65,7 @@ func (w *writer) assignSublane(k flow.Key) (notifier.Lane, error) {
 }
 
 // leaseFairly leases from a lane and its sub-lanes in turns.
-func (w *writer) leaseFairly(lane notifier.Lane, limit int, owner ledger.Owner) (leased []ledger.Leased, err error) {
+func (w *writer) leaseFairly(lane notifier.Lane, limit int, owner ledger.Owner, hashes dictionaryHashes) (leased []ledger.Leased, err error) {
 	const find = `SELECT l.id FROM lane l WHERE l.channel = ? AND l.account = ? AND l.priority >= ? AND l.priority < ? || '0' AND EXISTS (
 		SELECT 1 FROM queue q INDEXED BY queue_due WHERE q.state = 'pending' AND q.lane = l.id AND q.due <= ?)`
 	var due []int64
@@ -77,7 +77,7 @@ func (w *writer) leaseFairly(lane notifier.Lane, limit int, owner ledger.Owner) 
 	w.flows.turns[lane], err = w.flows.turns[lane].With(due).Lease(limit, func(round []flow.Share) (int, error) {
 		before := len(leased)
 		for i, s := range round {
-			got, err := w.leaseDue(lane, s.ID, s.Limit, owner)
+			got, err := w.leaseDue(lane, s.ID, s.Limit, owner, hashes)
 			if err != nil {
 				return 0, err
 			}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/compression"
 	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
@@ -17,27 +18,39 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 		return nil, nil
 	}
 	var out []ledger.Leased
+	hashes := dictionaryHashes{}
+	dictionaries := map[int64]*compression.Dictionary{}
 	err := l.writeAndWait(ctx, func(w *writer) (err error) {
-		out, err = w.leaseFairly(lane, limit, owner)
-		return err
+		if out, err = w.leaseFairly(lane, limit, owner, hashes); err != nil {
+			return err
+		}
+		for _, hash := range hashes {
+			if dictionaries[hash], err = loadDictionary(w.conn, &l.codec, hash); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("lease: %w", err)
 	}
 	// Decompress here, to keep the work off the writer's goroutine.
 	for i := range out {
-		out[i].Content, err = l.codec.decompress(out[i].Content)
+		out[i].Content, err = l.codec.Decompress(compression.Value{Bytes: out[i].Content, Dictionary: dictionaries[hashes[out[i].ID]]})
 		out[i].Unreadable = errors.Join(out[i].Unreadable, err)
 	}
 	return out, nil
 }
 
+// dictionaryHashes has an entry for each leased delivery whose content needs a dictionary.
+type dictionaryHashes map[notifier.DeliveryID]int64
+
 // leaseDue leases up to limit due deliveries from the lane table's row id, which is lane or one of its sub-lanes.
-func (w *writer) leaseDue(lane notifier.Lane, id int64, limit int, owner ledger.Owner) ([]ledger.Leased, error) {
+func (w *writer) leaseDue(lane notifier.Lane, id int64, limit int, owner ledger.Owner, hashes dictionaryHashes) ([]ledger.Leased, error) {
 	const (
 		due = `SELECT q.nid, q.ordinal, q.fence, q.tries, q.maybe, q.fails, q.expires_at,
 				d.terms, d.caps, d.address, d.content, d.collapse_id, d.effect_key, d.send_at,
-				n.tenant, n.key, n.type, n.recipient, n.send_order, n.accepted_at, q.reason, d.redrive_of + 1
+				n.tenant, n.key, n.type, n.recipient, n.send_order, n.accepted_at, q.reason, d.redrive_of + 1, d.dictionary
 			FROM queue q INDEXED BY queue_due CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + queueParentSQL + `
 			WHERE q.state = 'pending' AND q.lane = ? AND q.due <= ? AND q.expires_at > ?
 			ORDER BY q.due, q.nid, q.ordinal LIMIT ?`
@@ -51,6 +64,9 @@ func (w *writer) leaseDue(lane notifier.Lane, id int64, limit int, owner ledger.
 	err := w.forEachRow(due, func(r row) error {
 		w.moved[queueGroup{id, notifier.StatePending, notifier.Reason(r.str(20))}]--
 		out, terms, caps = append(out, scanLeased(r, lane)), append(terms, r.int(7)), append(caps, r.str(8))
+		if hash := r.int(22); hash != 0 {
+			hashes[out[len(out)-1].ID] = hash
+		}
 		return nil
 	}, id, now, now, int64(limit))
 	if err != nil {

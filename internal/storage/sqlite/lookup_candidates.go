@@ -16,7 +16,7 @@ import (
 // after since and have neither been confirmed as sent nor looked up.
 func (l *Ledger) LookupCandidates(ctx context.Context, since time.Time, limit int) ([]ledger.LookupCandidate, error) {
 	const find = `SELECT o.nid, o.ordinal, o.fence, o.finished_at, l.channel, l.account, l.priority, t.json, d.caps, d.address, d.content,
-			d.collapse_id, d.effect_key, d.send_at, n.tenant, n.key, n.type, n.recipient, n.send_order, n.accepted_at, d.redrive_of + 1
+			d.collapse_id, d.effect_key, d.send_at, n.tenant, n.key, n.type, n.recipient, n.send_order, n.accepted_at, d.redrive_of + 1, ` + dictionarySQL + `
 		FROM outcome o CROSS JOIN delivery d ON d.d = o.d CROSS JOIN terms t ON t.id = d.terms
 			CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + ` CROSS JOIN lane l ON l.id = d.lane
 		WHERE o.state = 'unknown' AND o.finished_at >= ? AND ` + termsSQL + ` ->> '$.unknown' = 'lookup' AND d.content IS NOT NULL
@@ -32,9 +32,10 @@ func (l *Ledger) LookupCandidates(ctx context.Context, since time.Time, limit in
 			finished, sendAt, acceptedAt int64
 			terms, caps, address         string
 			of                           sql.NullInt64
+			stored                       storedContent
 		)
-		err := scan(&nid, &ch, &u.Fence, &finished, &u.Lane.Channel, &u.Lane.Account, &u.Lane.Priority, &terms, &caps, &address, &u.Content,
-			&u.CollapseID, &u.EffectKey, &sendAt, &u.Tenant, &u.Key, &u.Type, &u.Recipient, &u.Order, &acceptedAt, &of)
+		err := scan(&nid, &ch, &u.Fence, &finished, &u.Lane.Channel, &u.Lane.Account, &u.Lane.Priority, &terms, &caps, &address, &stored.content,
+			&u.CollapseID, &u.EffectKey, &sendAt, &u.Tenant, &u.Key, &u.Type, &u.Recipient, &u.Order, &acceptedAt, &of, &stored.hash, &stored.dictionary)
 		if err != nil {
 			return err
 		}
@@ -42,7 +43,7 @@ func (l *Ledger) LookupCandidates(ctx context.Context, since time.Time, limit in
 		u.RedriveOf = originalDeliveryID(u.ID, of.Int64)
 		u.FinishedAt, u.SendAt, u.AcceptedAt = fromMicros(finished), fromMicros(sendAt), fromMicros(acceptedAt)
 		var errs [4]error
-		u.Content, errs[0] = l.codec.decompress(u.Content)
+		u.Content, errs[0] = l.decompress(stored)
 		u.Address, errs[1] = decodeAddress(address)
 		u.Terms, errs[2] = corrupt.DecodeTerms([]byte(terms))
 		u.Terms.Caps, errs[3] = ledger.DecodeCaps(caps)

@@ -318,4 +318,5 @@ const undoFormat = `
 	ALTER TABLE suppression DROP nid; ALTER TABLE suppression DROP ordinal; ALTER TABLE suppression DROP account;
 	ALTER TABLE suppression DROP sender; ALTER TABLE suppression DROP list; ALTER TABLE suppression DROP topic;
 	ALTER TABLE suppression DROP refusal; ALTER TABLE suppression DROP spares_codes;
+	DROP INDEX delivery_dictionary; ALTER TABLE delivery DROP dictionary; DROP TABLE dictionary;
 	ALTER TABLE entity DROP replaced; DROP TABLE consent; DROP TABLE type_name; DROP TABLE type_rename; DROP TABLE account_sender; `

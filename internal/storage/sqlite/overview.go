@@ -43,13 +43,15 @@ func (l *Ledger) Unresolved(ctx context.Context, tenant string) ([]ledger.Unreso
 // StoredDelivery returns the address, effect key, terms and content of a tenant's delivery,
 // even if they are secret.
 func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error) {
-	const find = `SELECT d.address, d.effect_key, d.content, d.caps, t.json FROM (SELECT d, ordinal FROM queue WHERE nid = ? AND ordinal = ? UNION ALL SELECT d, ordinal FROM outcome WHERE nid = ? AND ordinal = ?) q
+	const find = `SELECT d.address, d.effect_key, d.content, ` + dictionarySQL + `, d.caps, t.json FROM (SELECT d, ordinal FROM queue WHERE nid = ? AND ordinal = ? UNION ALL SELECT d, ordinal FROM outcome WHERE nid = ? AND ordinal = ?) q
 		CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` CROSS JOIN delivery d ON d.d = q.d CROSS JOIN terms t ON t.id = d.terms WHERE n.tenant = ?`
-	var address, effectKey, c, encodedTerms []byte
+	var address, effectKey, encodedTerms []byte
+	var stored storedContent
 	var caps string
 	stmt, err := l.prepareRead(ctx, find)
 	if err == nil {
-		err = stmt.QueryRowContext(ctx, id.Notification[:], id.Ordinal, id.Notification[:], id.Ordinal, tenant).Scan(&address, &effectKey, &c, &caps, &encodedTerms)
+		err = stmt.QueryRowContext(ctx, id.Notification[:], id.Ordinal, id.Notification[:], id.Ordinal, tenant).
+			Scan(&address, &effectKey, &stored.content, &stored.hash, &stored.dictionary, &caps, &encodedTerms)
 	}
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
@@ -65,7 +67,7 @@ func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.
 		return nil, fmt.Errorf("decode the caps of %v: %w", id, err)
 	}
 	d := &notifier.Delivery{ID: id, EffectKey: string(effectKey), Terms: terms}
-	if d.Content, err = l.codec.decompress(c); err != nil {
+	if d.Content, err = l.decompress(stored); err != nil {
 		return nil, fmt.Errorf("read %v: %w", id, err)
 	}
 	if err := json.Unmarshal(address, &d.Address); err != nil {

@@ -234,8 +234,8 @@ func (w *writer) recordLostAttempt(h *queueRow) error {
 // storeRedrive stores and queues d as a copy of the delivery in row original.
 func (w *writer) storeRedrive(d *route.Delivery, original int64, why string) error {
 	const (
-		insert = `INSERT INTO delivery (d, lane, terms, caps, address, content, collapse_id, effect_key, send_at, redrive_of)
-			SELECT ?, lane, ?, caps, address, content, collapse_id, effect_key, ?, ? FROM delivery WHERE d = ?`
+		insert = `INSERT INTO delivery (d, lane, terms, caps, address, content, dictionary, collapse_id, effect_key, send_at, redrive_of)
+			SELECT ?, lane, ?, caps, address, content, dictionary, collapse_id, effect_key, ?, ? FROM delivery WHERE d = ?`
 		queue = `INSERT INTO queue (nid, ordinal, d, lane, send_order, capped, state, reason, timed, fence, owner, ended, leased_at, lease_until,
 				due, expires_at, tries, maybe, fails, cancel)
 			SELECT ?, ?, d, lane, ?, caps <> '', 'pending', ?, ?, 0, '', '', 0, 0, ?, ?, 0, 0, 0, '' FROM delivery WHERE d = ?`

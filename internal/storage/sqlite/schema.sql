@@ -73,7 +73,15 @@ CREATE TABLE delivery (
   collapse_id TEXT NOT NULL,
   effect_key TEXT NOT NULL,              -- identifies the message in claims and in providers' idempotency keys
   send_at INTEGER NOT NULL,
-  redrive_of INTEGER                     -- the ordinal of the delivery that this one redrives
+  redrive_of INTEGER,                    -- the ordinal of the delivery that this one redrives
+  dictionary INTEGER                     -- dictionary.hash, if the frame needs a dictionary
+);
+CREATE INDEX delivery_dictionary ON delivery (dictionary) WHERE dictionary IS NOT NULL;
+
+-- Templates rendered with their policy's examples, for compressing content. They contain no personal data.
+CREATE TABLE dictionary (
+  hash INTEGER PRIMARY KEY,              -- the start of the text's SHA-256
+  content BLOB NOT NULL                  -- a Zstandard frame
 );
 
 -- The search index of recipients and addresses. It is written in bulk, because a SQL index would slow down every

@@ -24,6 +24,8 @@ import (
 	"time"
 
 	"modernc.org/sqlite"
+
+	"github.com/notifier/notifier/internal/storage/compression"
 )
 
 // ErrClosed is returned by operations that had not started when the ledger was closed.
@@ -69,7 +71,7 @@ type Ledger struct {
 	closed  error
 	queued  *queueCounter
 	commits atomic.Int64
-	codec   codec
+	codec   compression.Codec
 }
 
 type settings struct {
@@ -141,7 +143,7 @@ func openFile(ctx context.Context, path string, s settings) (*Ledger, error) {
 		slog.Warn("cannot remove the files of an interrupted restore: fix their permissions or the disk, and restart; until then, "+
 			"delete nothing, and do not open a ledger in a before-restore directory, which may be a hard link to the live one", "ledger", path, "err", err)
 	}
-	l := &Ledger{now: s.now, locks: locked, ops: make(chan *op), permits: make(chan *op), direct: make(chan *op), closing: make(chan struct{}), ended: make(chan struct{}), queued: newQueueCounter(), codec: newZstdCodec()}
+	l := &Ledger{now: s.now, locks: locked, ops: make(chan *op), permits: make(chan *op), direct: make(chan *op), closing: make(chan struct{}), ended: make(chan struct{}), queued: newQueueCounter()}
 	var w *writer
 	l.file.path = path
 	if l.file.file, err = locked.itself.Stat(); err == nil {

@@ -22,12 +22,15 @@ func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]ledger.Swept
 
 // Housekeeping returns the periodic jobs that keep the ledger working. The delivery engine runs them.
 func (l *Ledger) Housekeeping() []job.Job {
-	deleteKeys := func(ctx context.Context) error { return l.writeAndWait(ctx, (*writer).deleteExpiredKeys) }
+	deleteKeys := func(ctx context.Context) (bool, error) {
+		return writeValue(ctx, l, "trim idempotency keys", (*writer).deleteExpiredKeys)
+	}
 	return []job.Job{
 		{Name: job.PauseRelease, Interval: time.Second, Critical: true, Run: job.SingleBatch(l.releasePaused)},
-		{Name: job.KeyDeletion, Interval: time.Second, Run: job.SingleBatch(deleteKeys)},
+		{Name: job.KeyDeletion, Interval: time.Second, Paced: true, Run: deleteKeys},
 		{Name: job.Indexing, Interval: time.Second, Run: job.SingleBatch(l.flushDirectory)},
 		{Name: job.SecretErasure, Interval: ledger.SecretInterval, Paced: true, Run: l.eraseSecrets},
+		{Name: job.DictionaryDeletion, Interval: time.Hour, Paced: true, Run: l.deleteUnusedDictionaries},
 		{Name: "deletion of replaced ledgers", Interval: time.Hour, Run: job.SingleBatch(l.deleteReplacedLedgers)},
 	}
 }

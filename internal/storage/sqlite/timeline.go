@@ -33,6 +33,8 @@ type deliveryRow struct {
 	// number, lane and terms are delivery.d, lane.id and terms.id.
 	number, lane, terms int64
 	found, hasContent   bool
+	// dictionary is the hash of the content's dictionary, or zero.
+	dictionary int64
 }
 
 func newTimelines(ids []notifier.ID) []*timeline {
@@ -182,8 +184,8 @@ func (r *timelineReader) readNotifications(timelines []*timeline) (deliveries []
 }
 
 func (r *timelineReader) readDeliveries(deliveries []*deliveryRow) error {
-	const facts = `SELECT d, lane, terms, address, collapse_id, redrive_of + 1, length(content) > 0, CASE WHEN length(content) <= ? THEN content END
-		FROM delivery WHERE d BETWEEN ? AND ? ORDER BY d`
+	const facts = `SELECT d, lane, terms, address, collapse_id, redrive_of + 1, length(content) > 0, CASE WHEN length(content) <= ? THEN content END,
+		dictionary FROM delivery WHERE d BETWEEN ? AND ? ORDER BY d`
 	return scanByNumber(deliveries, func(d *deliveryRow) int64 { return d.number }).forEachRow(r, facts, func(to *deliveryRow, from row) error {
 		to.found, to.hasContent = true, from.bool(6)
 		to.lane, to.terms = from.int(1), from.int(2)
@@ -192,6 +194,7 @@ func (r *timelineReader) readDeliveries(deliveries []*deliveryRow) error {
 		d.CollapseID = from.str(4)
 		d.RedriveOf = originalDeliveryID(d.ID, from.int(5))
 		d.Content = from.bytes(7)
+		to.dictionary = from.int(8)
 		return nil
 	}, r.maxContent)
 }

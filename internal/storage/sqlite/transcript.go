@@ -6,6 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/attachment"
+	"github.com/notifier/notifier/internal/storage/compression"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -55,7 +56,11 @@ func (l *Ledger) readTranscript(r *timelineReader, t *timeline) (out ledger.Tran
 				return out, err
 			}
 		}
-		if d.Content, err = l.codec.decompress(d.Content); err != nil {
+		dictionary, err := loadDictionary(r.conn, &l.codec, t.rows[i].dictionary)
+		if err != nil {
+			return out, err
+		}
+		if d.Content, err = l.codec.Decompress(compression.Value{Bytes: d.Content, Dictionary: dictionary}); err != nil {
 			out.Damaged = true
 		}
 	}

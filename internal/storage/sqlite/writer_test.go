@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/compression"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 )
@@ -127,7 +128,7 @@ func TestWriter_FailedOperationIsIsolated(t *testing.T) {
 		key := strconv.Itoa(i)
 		group[i] = &op{done: make(chan struct{}), run: func(w *writer) error {
 			in := newIntent(key)
-			_, err := w.acceptIntent(&in, make([][]byte, 1))
+			_, err := w.acceptIntent(&in, make([]compression.Value, 1))
 			if err == nil && key == "2" {
 				err = bad // fail after writing
 			}
@@ -218,7 +219,7 @@ func TestWriter_ContextEndsWhileItWrites(t *testing.T) {
 	err := l.writeAndWait(ctx, func(w *writer) error {
 		cancel()
 		in := newIntent("k")
-		_, err := w.acceptIntent(&in, make([][]byte, 1))
+		_, err := w.acceptIntent(&in, make([]compression.Value, 1))
 		return err
 	})
 	if err != nil {

@@ -109,6 +109,7 @@ func Run(t *testing.T, open Open) {
 		{"dashboard counts", tallyRows},
 		{"needs attention", unresolvedRows},
 		{"content", contentRows},
+		{"dictionaries", dictionaryRows},
 		{"probe", probeRows},
 		{"attachments", attachmentRows},
 		{"transcripts", transcriptRows},

@@ -21,6 +21,7 @@ ALTER TABLE policy RENAME ord TO send_order;
 ALTER TABLE queue RENAME ord TO send_order;
 ALTER TABLE policy RENAME CONSTRAINT policy_type_ord_version_key TO policy_type_send_order_version_key;
 ALTER TABLE notification ADD label text;
+ALTER TABLE delivery ADD dictionary bigint;
 ALTER TABLE entity ADD replaced bytea NOT NULL DEFAULT '';
 
 -- Editing the stored definitions keeps each function's settings. The last two exist only with the event feed.
@@ -29,8 +30,8 @@ DECLARE
   definition text;
 BEGIN
   EXECUTE replace(pg_get_functiondef('day_in_use(date)'::regprocedure), ' FROM q ', ' FROM queue q ');
-  EXECUTE replace(pg_get_functiondef('erase_notifications(uuid[], timestamptz, boolean)'::regprocedure),
-    $s$SET recipient = ''$s$, $s$SET recipient = '', label = ''$s$);
+  EXECUTE replace(replace(pg_get_functiondef('erase_notifications(uuid[], timestamptz, boolean)'::regprocedure),
+    $s$SET recipient = ''$s$, $s$SET recipient = '', label = ''$s$), 'SET content = NULL', 'SET content = NULL, dictionary = NULL');
   FOR definition IN
     SELECT pg_get_functiondef(oid) FROM pg_proc WHERE oid IN (to_regprocedure('capture_evidence()'), to_regprocedure('capture_outcome()'))
   LOOP
@@ -187,6 +188,17 @@ CREATE TABLE key_use (
   used_at timestamptz NOT NULL
 );
 
+-- Step: indexing the waiting deliveries
+DROP INDEX later_due;
+CREATE INDEX later_due ON later (lane, due, nid);
+
+-- Step: adding compression dictionaries
+CREATE TABLE dictionary (
+  hash    bigint PRIMARY KEY,
+  content bytea NOT NULL
+);
+CREATE INDEX delivery_dictionary ON delivery (dictionary) WHERE dictionary IS NOT NULL;
+
 -- Step: granting privileges on the new tables
 -- Nodes must work before deploy/roles.sql runs again, so the roles that have access to suppressions get what it would grant.
 DO $$
@@ -201,10 +213,12 @@ BEGIN
   LOOP
     EXECUTE 'GRANT SELECT ON account_sender, consent, tally, type_name, type_rename TO ' || name;
     EXECUTE 'GRANT SELECT ON key_use TO ' || name;
+    EXECUTE 'GRANT SELECT (hash) ON dictionary TO ' || name;
     CONTINUE WHEN NOT writes;
     EXECUTE 'GRANT INSERT, UPDATE (used_at) ON key_use TO ' || name;
     EXECUTE 'GRANT INSERT ON account_sender TO ' || name;
     EXECUTE 'GRANT INSERT, UPDATE (status, chosen_at, stored_at) ON consent TO ' || name;
+    EXECUTE 'GRANT SELECT, INSERT, DELETE ON dictionary TO ' || name;
     EXECUTE 'GRANT UPDATE (replaced) ON entity TO ' || name;
     EXECUTE 'GRANT UPDATE (nid, ordinal, account, sender, list, topic, refusal, spares_codes) ON suppression TO ' || name;
     EXECUTE 'GRANT INSERT, UPDATE (count), DELETE ON tally TO ' || name;

@@ -146,3 +146,11 @@ INSERT INTO type_name (name, configured, estimated)
   SELECT type, max(minute) > unixepoch() / 60 - 35 * 24 * 60, true FROM tally WHERE metric = 'deliveries' AND type <> '' GROUP BY type;
 INSERT INTO account_sender (channel, account, sender)
   SELECT channel, account, sender FROM consent WHERE sender <> '' UNION SELECT channel, account, sender FROM suppression WHERE sender <> '';
+
+-- Step: adding compression dictionaries
+CREATE TABLE dictionary (
+  hash    INTEGER PRIMARY KEY,
+  content BLOB NOT NULL
+);
+ALTER TABLE delivery ADD dictionary INTEGER;
+CREATE INDEX delivery_dictionary ON delivery (dictionary) WHERE dictionary IS NOT NULL;

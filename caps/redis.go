@@ -83,13 +83,7 @@ func (r *Redis) spend(ctx context.Context, unit, holder string, caps []Cap) (Dec
 		}
 		return Decision{Granted: true}, at, nil
 	}
-	u, share := encodeMembers(unit, holder)
-	args := make([]any, 0, 3+2*len(caps))
-	args = append(args, u, share, len(caps))
-	for _, c := range caps {
-		args = append(args, c.Limit, ceilMicros(c.Window))
-	}
-	reply, err := r.run.Run(ctx, spendScript, r.counterKeys(caps), args...)
+	reply, err := r.run.Run(ctx, spendScript, r.counterKeys(caps), spendArguments(unit, holder, caps)...)
 	if err != nil {
 		return Decision{}, 0, fmt.Errorf("spend: %w", err)
 	}
@@ -104,6 +98,39 @@ func (r *Redis) spend(ctx context.Context, unit, holder string, caps []Cap) (Dec
 		return Decision{}, 0, fmt.Errorf("spend: invalid Redis reply: it refers to cap %d, but the request has %d caps", n[0], len(caps))
 	}
 	return Decision{Denied: caps[n[0]-1].Name, After: time.Duration(n[1]) * time.Microsecond}, n[2], nil
+}
+
+func spendArguments(unit, holder string, caps []Cap) []any {
+	u, share := encodeMembers(unit, holder)
+	args := make([]any, 0, 3+2*len(caps))
+	args = append(args, u, share, len(caps))
+	for _, c := range caps {
+		args = append(args, c.Limit, ceilMicros(c.Window))
+	}
+	return args
+}
+
+// Send holds the arguments of [Redis.Spend].
+type Send struct {
+	Unit, Holder string
+	Caps         []Cap
+}
+
+// TrySpend counts many sends with little CPU, and reports which were granted. The others may or may not have been
+// counted: call [Redis.Spend] for each. It grants none unless every send has a cap, and no cap is large.
+func (r *Redis) TrySpend(ctx context.Context, all []Send) []bool {
+	granted := make([]bool, len(all))
+	calls := make([]redisscript.Call, len(all))
+	for i, s := range all {
+		if len(s.Caps) == 0 || isLarge(s.Caps) || checkUnit(s.Unit, s.Holder, s.Caps) != nil {
+			return granted
+		}
+		calls[i] = redisscript.Call{Keys: r.counterKeys(s.Caps), Args: spendArguments(s.Unit, s.Holder, s.Caps)}
+	}
+	for i, reply := range r.run.Try(ctx, spendScript, calls) {
+		_, granted[i] = reply.(int64)
+	}
+	return granted
 }
 
 // Refund undoes Spend for one holder, like [Memory.Refund]. It reads the timestamps of

@@ -4,6 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/request"
+
 	"golang.org/x/sync/semaphore"
 
 	"github.com/notifier/notifier/internal/storage/attachment"
@@ -20,6 +23,8 @@ const (
 	// Content of up to smallContent bytes is exempt from maxPendingBytes. The APIs' limit on concurrent requests is
 	// enough to limit the memory that it uses.
 	smallContent = 32 << 10
+	// maxPartBytes is the size of content from which the rest of a group waits until that content is stored.
+	maxPartBytes = 1 << 20
 	// maxBudgetWait limits a request's wait for memory, so that it can be stored before the APIs' write timeout.
 	maxBudgetWait = 5 * time.Second
 )
@@ -30,6 +35,14 @@ func contentSize(in *ledger.Intent) (size int) {
 		size += len(in.Deliveries[i].Content)
 	}
 	return size
+}
+
+// reservedSize returns the number of bytes that a notification counts towards maxPendingBytes.
+func reservedSize(in *ledger.Intent) int {
+	if size := contentSize(in); size > smallContent {
+		return size
+	}
+	return 0
 }
 
 // commitSize returns the number of bytes that a notification counts towards maxCommitBytes.
@@ -51,30 +64,79 @@ func newRenderBudget(lagging func(time.Duration) <-chan struct{}) *renderBudget 
 	}
 }
 
-// renderAndReserve calls render, which writes the content to the intent, and reserves memory for that content. The
-// caller must release the reservation after the commit, even if there is an error.
-//
-// If the budget is full, the content is discarded and rendered again once there is room, so a waiting request holds no
-// content and does not delay small notifications.
-func (b *renderBudget) renderAndReserve(ctx context.Context, in *ledger.Intent, render func() error) (reservation, error) {
-	if err := b.queue.run(ctx, render); err != nil {
-		return reservation{}, err
+// render validates and renders the first requests of a group, and returns those. The caller must release the
+// reservation after their commits. It fails only if the engine is overloaded.
+func (e *Engine) render(ctx context.Context, group []*acceptance) (part []*acceptance, reserved reservation, err error) {
+	rules, budget := e.rules.Load(), e.budget
+	if p := rules.Policies.Policy(group[0].request.Type); p != nil && p.Priority == notifier.PriorityHigh {
+		budget = e.urgentBudget
 	}
-	size := int64(min(contentSize(in), maxPendingBytes))
-	if size <= smallContent {
-		return reservation{}, nil
+	part = group
+	renderPart := func() (largeBytes int) {
+		now, localNow := e.ledger.Clock.Now(), time.Now()
+		for i, a := range part {
+			a.render(rules, now, localNow)
+			largeBytes += reservedSize(a.intent)
+			if largeBytes >= maxPartBytes {
+				part = part[:i+1]
+				break
+			}
+		}
+		return largeBytes
+	}
+	discard := func() {
+		for _, a := range part {
+			a.intent = nil
+		}
+	}
+	if reserved, err = budget.renderAndReserve(ctx, renderPart, discard); err != nil {
+		return nil, reserved, err
+	}
+	for _, a := range part {
+		if a.err == nil && a.original != nil {
+			a.err = e.admin.CheckResendAddress(ctx, a.intent)
+		}
+	}
+	return part, reserved, nil
+}
+
+// render validates and renders the request, or copies the original of a resend.
+func (a *acceptance) render(rules *request.Rules, now, localNow time.Time) {
+	a.intent = new(ledger.Intent)
+	if a.err = notifier.CheckKey(a.request.Key); a.err != nil {
+		return
+	}
+	if a.original != nil {
+		*a.intent, a.err = rules.ResendIntent(a.original, now, localNow)
+	} else {
+		*a.intent, a.ignored, a.err = rules.Intent(a.request, now, localNow)
+	}
+}
+
+// renderAndReserve calls render, and reserves the number of bytes that it returns.
+//
+// If the budget is full, it calls discard, and renders again once there is room. A waiting request thus holds no content
+// and does not delay small notifications.
+func (b *renderBudget) renderAndReserve(ctx context.Context, render func() int, discard func()) (reservation, error) {
+	var size int64
+	err := b.queue.run(ctx, func() error {
+		size = int64(min(render(), maxPendingBytes))
+		return nil
+	})
+	if err != nil || size == 0 {
+		return reservation{}, err
 	}
 	if b.pending.TryAcquire(size) {
 		return reservation{b.pending, size}, nil
 	}
-	*in = ledger.Intent{}
+	discard()
 	ctx, cancel := context.WithTimeout(ctx, maxBudgetWait)
 	defer cancel()
 	if b.pending.Acquire(ctx, size) != nil {
 		return reservation{}, overloadedError("too many large notifications are waiting to be stored")
 	}
-	// This render bypasses the limit on concurrent renders, because its memory is already reserved.
-	return reservation{b.pending, size}, render()
+	render() // this bypasses the limit on concurrent renders, because its memory is already reserved
+	return reservation{b.pending, size}, nil
 }
 
 // reservation is a share of a renderBudget. The zero value is empty.

@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"errors"
 	"testing"
 	"testing/synctest"
 
@@ -14,49 +13,49 @@ func TestRenderBudget(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newRenderBudget(nil)
-		// reserve renders size bytes for each of two addresses. A second render fails with rerenderErr.
-		reserve := func(in *ledger.Intent, size int, rerenderErr error) (reservation, error) {
-			var next error
-			return b.renderAndReserve(t.Context(), in, func() (err error) {
-				content := make([]byte, size)
-				in.Deliveries = []notifier.Delivery{{Content: content}, {Content: content}}
-				err, next = next, rerenderErr
-				return err
-			})
+		// reserve sets held to the number of bytes that the request holds.
+		reserve := func(held *int, size int) (reservation, error) {
+			render := func() int {
+				*held = size
+				return size
+			}
+			return b.renderAndReserve(t.Context(), render, func() { *held = 0 })
 		}
-		all, err := reserve(new(ledger.Intent), maxPendingBytes/2, nil)
+		all, err := reserve(new(int), maxPendingBytes+1)
 		if all.bytes != maxPendingBytes || err != nil {
 			t.Fatalf("reserved %d bytes, %v; want the whole budget", all.bytes, err)
 		}
-		if _, err := reserve(new(ledger.Intent), smallContent/2, nil); err != nil {
+		if _, err := reserve(new(int), 0); err != nil {
 			t.Errorf("small content with a full budget: %v", err)
 		}
-		if _, err := reserve(new(ledger.Intent), smallContent, nil); store.ErrorCode(err) != notifier.CodeOverloaded {
+		if _, err := reserve(new(int), smallContent+1); store.ErrorCode(err) != notifier.CodeOverloaded {
 			t.Errorf("large content with a full budget: got %v, want overloaded", err)
 		}
 
-		var waiting ledger.Intent
+		var waiting int
 		go func() {
-			reserved, err := reserve(new(ledger.Intent), smallContent, errors.ErrUnsupported)
-			defer reserved.release()
-			if !errors.Is(err, errors.ErrUnsupported) {
-				t.Errorf("got %v, want the error of the second render", err)
-			}
-		}()
-		synctest.Wait()
-		go func() {
-			if _, err := reserve(&waiting, maxPendingBytes/2, nil); err != nil {
+			if _, err := reserve(&waiting, maxPendingBytes); err != nil {
 				t.Errorf("after the budget was released: %v", err)
 			}
 		}()
 		synctest.Wait()
-		if size := contentSize(&waiting); size != 0 {
-			t.Errorf("a waiting request holds %d bytes", size)
+		if waiting != 0 {
+			t.Errorf("a waiting request holds %d bytes", waiting)
 		}
 		all.release()
 		synctest.Wait()
-		if size := contentSize(&waiting); size != maxPendingBytes {
-			t.Errorf("got %d bytes after the wait, want %d", size, maxPendingBytes)
+		if waiting != maxPendingBytes {
+			t.Errorf("got %d bytes after the wait, want %d", waiting, maxPendingBytes)
 		}
 	})
+}
+
+func TestReservedSize(t *testing.T) {
+	t.Parallel()
+	for each, want := range map[int]int{smallContent / 2: 0, smallContent: 2 * smallContent} {
+		content := make([]byte, each)
+		if got := reservedSize(&ledger.Intent{Deliveries: []notifier.Delivery{{Content: content}, {Content: content}}}); got != want {
+			t.Errorf("two addresses with %d bytes each: got %d, want %d", each, got, want)
+		}
+	}
 }

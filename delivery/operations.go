@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -27,14 +28,13 @@ func (e *Engine) Operations() *operations.Service {
 type node struct{ *Engine }
 
 func (e node) DryRun(ctx context.Context, req notifier.Request) (*notifier.Notification, []notifier.Content, error) {
-	if err := notifier.CheckKey(req.Key); err != nil {
-		return nil, nil, err
-	}
-	in, ignored, reserved, err := e.buildIntent(ctx, &req, nil)
+	a := &acceptance{request: &req}
+	_, reserved, err := e.render(ctx, []*acceptance{a})
 	defer reserved.release()
-	if err != nil {
+	if err := cmp.Or(err, a.err); err != nil {
 		return nil, nil, err
 	}
+	in, ignored := a.intent, a.ignored
 	n := newNotification(in, &ledger.Stored{AcceptedAt: e.ledger.Clock.Now().UTC()})
 	contents := make([]notifier.Content, len(in.Deliveries))
 	n.Cancel = in.IsCancellation()
@@ -60,7 +60,10 @@ func (e node) Replay(req notifier.Request, ifNew error) (notifier.Accepted, erro
 	if err := e.checkAccepting(); err != nil {
 		return notifier.Accepted{}, err
 	}
-	return e.replayOrReject(&req, ifNew)
+	a := &acceptance{request: &req, err: ifNew}
+	a.lookUpOnly()
+	e.store(context.Background(), []*acceptance{a})
+	return a.result, a.err
 }
 
 func (e node) Resend(ctx context.Context, r request.Resend) (notifier.Accepted, error) {
@@ -70,9 +73,10 @@ func (e node) Resend(ctx context.Context, r request.Resend) (notifier.Accepted, 
 	}
 	req := original.Request()
 	if r.DryRun {
-		_, _, reserved, err := e.buildIntent(ctx, &req, original)
+		a := &acceptance{request: &req, original: original}
+		_, reserved, err := e.render(ctx, []*acceptance{a})
 		reserved.release()
-		return notifier.Accepted{}, err
+		return notifier.Accepted{}, cmp.Or(err, a.err)
 	}
 	accepted, err := e.accept(ctx, &req, original)
 	if reused, ok := errors.AsType[*notifier.Error](err); ok && reused.Code == notifier.CodeKeyReused {

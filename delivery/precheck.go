@@ -140,7 +140,7 @@ func (at *attempt) applyReplies(ctx context.Context) *stop {
 		return nil
 	}
 	at.repliesApplied = true
-	if len(at.lease.OtherTypes) == 0 && !at.e.suppressions.NeedsReplies(at.lease) {
+	if !at.needsChoices() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(store.Timeout, at.timeLeft()/4))
@@ -153,6 +153,11 @@ func (at *attempt) applyReplies(ctx context.Context) *stop {
 		return requeueNow()
 	}
 	return nil
+}
+
+// needsChoices reports whether applyReplies has anything to read.
+func (at *attempt) needsChoices() bool {
+	return len(at.lease.OtherTypes) > 0 || at.e.suppressions.NeedsReplies(at.lease)
 }
 
 // readChoices makes the reads of applyReplies.

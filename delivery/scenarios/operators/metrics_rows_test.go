@@ -16,6 +16,7 @@ import (
 	enginestore "github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
 
@@ -329,6 +330,10 @@ type unavailableAccepter struct{}
 
 func (unavailableAccepter) Accept(context.Context, notifier.Request) (notifier.Accepted, error) {
 	return notifier.Accepted{}, &notifier.Error{Code: notifier.CodeLedgerUnavailable}
+}
+
+func (a unavailableAccepter) AcceptGroup(ctx context.Context, reqs []*notifier.Request) ([]notifier.Accepted, []error) {
+	return testkit.AcceptEach(ctx, reqs, a.Accept)
 }
 
 func failBeyondUsualLimit(_ *testing.T, open engineStarter) {

@@ -23,6 +23,8 @@ type Claim struct {
 	lifetime clock.Period
 	// maxExpiry is the latest time, in Unix nanoseconds, at which the claim may still exist.
 	maxExpiry atomic.Int64
+	// acquiredAhead and renewedAhead are true if the next such call has already succeeded. See ahead.go.
+	acquiredAhead, renewedAhead bool
 }
 
 // NewClaim returns the claim for a leased delivery, without acquiring it. validity points
@@ -44,6 +46,10 @@ func (c *Claim) limitTTL(ttl time.Duration) time.Duration {
 // because its release or tombstone write failed. In that case Acquire repeats the failed write
 // and then tries once more.
 func (c *Claim) Acquire(ctx context.Context, ttl time.Duration) (claims.Answer, error) {
+	if c.acquiredAhead {
+		c.acquiredAhead = false
+		return claims.Answer{Status: claims.StatusGranted}, nil
+	}
 	ans, err := c.acquireOnce(ctx, ttl)
 	if err == nil && ans.Status == claims.StatusHeld &&
 		c.client.retryWrite(ctx, claims.Claim{Key: c.id.Key, Fence: ans.Fence, Owner: ans.By}) {
@@ -64,6 +70,10 @@ func (c *Claim) acquireOnce(ctx context.Context, ttl time.Duration) (claims.Answ
 // Renew extends the claim and reports whether this attempt still holds it. If the store
 // is unavailable, Renew returns true.
 func (c *Claim) Renew(ctx context.Context, ttl time.Duration) bool {
+	if c.renewedAhead {
+		c.renewedAhead = false
+		return true
+	}
 	ctx, cancel := c.client.withLeaseTimeout(ctx, bestEffortTimeout, c.validity)
 	defer cancel()
 	defer c.extendMaxExpiry(ttl)

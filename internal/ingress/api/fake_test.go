@@ -22,6 +22,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -85,6 +86,10 @@ func (f *fakeEngine) Accept(_ context.Context, req notifier.Request) (notifier.A
 			Address: notifier.Redact("740f1234567819e7"), State: notifier.StatePending, Reason: notifier.ReasonDue}},
 	}}
 	return notifier.Accepted{ID: id, Ignored: f.ignored}, nil
+}
+
+func (f *fakeEngine) AcceptGroup(ctx context.Context, reqs []*notifier.Request) ([]notifier.Accepted, []error) {
+	return testkit.AcceptEach(ctx, reqs, f.Accept)
 }
 
 func (f *fakeEngine) replayStored(s *stored, req notifier.Request) (notifier.Accepted, error) {

@@ -3,10 +3,10 @@ package calls
 import (
 	"context"
 	"fmt"
-	"log/slog"
-	"runtime/debug"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/request"
@@ -90,12 +90,11 @@ func (svc *Service) acceptItems(ctx context.Context, who *Caller, n int, item fu
 	starting, cancel := context.WithTimeout(ctx, batchTimeout)
 	defer cancel()
 
-	const timedOut = "the batch timed out before this item was started; retry this item"
-	b := batch{svc: svc, who: who}
-	done := make([]sync.WaitGroup, n)
+	b := batch{svc: svc, who: who, ctx: ctx, starting: starting, results: results, done: make([]sync.WaitGroup, n), groups: map[string][]activeItem{}}
+	defer b.startGroups() // after a panic, they must still release their weight
 	lastWithKey := make(map[string]*sync.WaitGroup, n)
 	for i := range n {
-		it, err := svc.Limits.activateItem(starting, func() Item { return item(i) })
+		it, err := svc.Limits.activateItem(starting, func() Item { return item(i) }, b.startGroups)
 		if err != nil {
 			rejectAll(results[i:], timedOut)
 			break
@@ -105,30 +104,30 @@ func (svc *Service) acceptItems(ctx context.Context, who *Caller, n int, item fu
 			continue
 		}
 		earlier := lastWithKey[it.Request.Key]
-		lastWithKey[it.Request.Key] = &done[i]
-		done[i].Add(1)
-		svc.Limits.workers.Go(func() {
-			defer done[i].Done()
-			defer svc.Limits.items.Release(it.weight())
-			if earlier != nil {
-				earlier.Wait()
-				if starting.Err() != nil {
-					rejectAll(results[i:i+1], timedOut)
-					return
-				}
-			}
-			results[i] = b.acceptItem(ctx, &it.Request)
-		})
+		lastWithKey[it.Request.Key] = &b.done[i]
+		b.done[i].Add(1)
+		b.start(activeItem{&it, i}, earlier)
 	}
-	for i := range done {
-		done[i].Wait()
+	b.startGroups()
+	for i := range b.done {
+		b.done[i].Wait()
 	}
 	return results
 }
 
-// activateItem decodes an item and, if it is valid, acquires its weight from l.items. It fails if ctx ends first.
-func (l *Limits) activateItem(ctx context.Context, decode func() Item) (Item, error) {
-	if err := l.decoding.Acquire(ctx, 1); err != nil {
+const timedOut = "the batch timed out before this item was started; retry this item"
+
+// activateItem decodes an item and, if it is valid, acquires its weight from l.items. It fails if ctx ends first. It calls
+// beforeWait if it must wait, so that the caller can start the items whose weight it holds.
+func (l *Limits) activateItem(ctx context.Context, decode func() Item, beforeWait func()) (Item, error) {
+	acquire := func(s *semaphore.Weighted, n int64) error {
+		if ctx.Err() == nil && s.TryAcquire(n) {
+			return nil
+		}
+		beforeWait()
+		return s.Acquire(ctx, n)
+	}
+	if err := acquire(l.decoding, 1); err != nil {
 		return Item{}, err
 	}
 	defer l.decoding.Release(1)
@@ -139,7 +138,7 @@ func (l *Limits) activateItem(ctx context.Context, decode func() Item) (Item, er
 	if it.Err != nil {
 		return it, nil
 	}
-	return it, l.items.Acquire(ctx, it.weight())
+	return it, acquire(l.items, it.weight())
 }
 
 // weight returns the item's share of MaxActiveItems.
@@ -150,33 +149,4 @@ func rejectAll(results []Result, message string) {
 	for i := range results {
 		results[i].Err = err
 	}
-}
-
-// batch is the state that the items of one AcceptAll call share.
-type batch struct {
-	svc *Service
-	who *Caller
-	// logged limits the log to one error per batch.
-	logged sync.Once
-}
-
-// acceptItem stores one item. It recovers from panics, because it runs outside the API's handler.
-func (b *batch) acceptItem(ctx context.Context, req *notifier.Request) (result Result) {
-	defer func() {
-		if p := recover(); p != nil {
-			b.svc.Log.LogAttrs(ctx, slog.LevelError, "batch item panicked", slog.String("panic", PanicText(p)), slog.String("stack", string(debug.Stack())))
-			result = Result{Err: PublicError(nil)}
-		}
-	}()
-	acc, err := b.svc.Accept(ctx, b.who, *req, time.Now())
-	if err == nil {
-		return Result{ID: acc.ID, Replayed: acc.Replayed, Ignored: acc.Ignored}
-	}
-	shown := PublicError(err)
-	if IsServerError(shown.Code) && LogLevel(shown.Code) == slog.LevelError && ctx.Err() == nil {
-		b.logged.Do(func() {
-			b.svc.Log.LogAttrs(ctx, slog.LevelError, "batch item failed", slog.String("code", string(shown.Code)), slog.Any("error", err))
-		})
-	}
-	return Result{Err: shown}
 }

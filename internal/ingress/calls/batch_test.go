@@ -28,6 +28,12 @@ func (a *stalledAccepter) Accept(_ context.Context, req notifier.Request) (notif
 	return notifier.Accepted{}, nil
 }
 
+func (a *stalledAccepter) AcceptGroup(_ context.Context, reqs []*notifier.Request) ([]notifier.Accepted, []error) {
+	a.started.Add(int64(len(reqs)))
+	<-a.resume
+	return make([]notifier.Accepted, len(reqs)), make([]error, len(reqs))
+}
+
 func TestAcceptAll_Limits(t *testing.T) {
 	t.Parallel()
 	for size, active := range map[int]int64{100: MaxActiveItems, 3 * itemUnit: MaxActiveItems / 4, BodyBudget: 1} {

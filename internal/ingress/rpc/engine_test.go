@@ -20,6 +20,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/operations"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/sqlite"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/templates"
@@ -131,6 +132,10 @@ func (s scriptedEngine) Accept(ctx context.Context, req notifier.Request) (notif
 	}
 	return notifier.Accepted{}, &notifier.Error{Code: notifier.Code(code), Message: "injected failure", Err: errors.New("secret"),
 		Details: map[string]any{calls.DetailRetryAfter: 2 * time.Second}}
+}
+
+func (s scriptedEngine) AcceptGroup(ctx context.Context, reqs []*notifier.Request) ([]notifier.Accepted, []error) {
+	return testkit.AcceptEach(ctx, reqs, s.Accept)
 }
 
 func echoArguments(what ...any) (notifier.Acted, error) {

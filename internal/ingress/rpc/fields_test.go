@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/policy"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
@@ -73,6 +74,10 @@ func (f *recordingBackend) recordArguments(what ...any) { f.arguments = append(f
 func (f *recordingBackend) Accept(_ context.Context, req notifier.Request) (notifier.Accepted, error) {
 	f.recordArguments(req)
 	return newPopulated[notifier.Accepted](), nil
+}
+
+func (f *recordingBackend) AcceptGroup(ctx context.Context, reqs []*notifier.Request) ([]notifier.Accepted, []error) {
+	return testkit.AcceptEach(ctx, reqs, f.Accept)
 }
 
 // Notification returns one cancelled and one redrivable delivery.

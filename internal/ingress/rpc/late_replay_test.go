@@ -11,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // lateReplayBackend finds the original notification only as the call ends, which leaves no time to read it.
@@ -19,6 +20,10 @@ type lateReplayBackend struct{ slowBackend }
 func (*lateReplayBackend) Accept(ctx context.Context, _ notifier.Request) (notifier.Accepted, error) {
 	<-ctx.Done()
 	return notifier.Accepted{}, nil
+}
+
+func (a *lateReplayBackend) AcceptGroup(ctx context.Context, reqs []*notifier.Request) ([]notifier.Accepted, []error) {
+	return testkit.AcceptEach(ctx, reqs, a.Accept)
 }
 
 // Without a wait, only the ledger can have used up the deadline.

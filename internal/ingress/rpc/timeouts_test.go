@@ -21,6 +21,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/testkit"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
@@ -54,6 +55,10 @@ func useLedger(ctx context.Context, d time.Duration) error {
 
 func (b *slowBackend) Accept(ctx context.Context, _ notifier.Request) (notifier.Accepted, error) {
 	return notifier.Accepted{}, useLedger(ctx, b.writeTime)
+}
+
+func (b *slowBackend) AcceptGroup(ctx context.Context, reqs []*notifier.Request) ([]notifier.Accepted, []error) {
+	return testkit.AcceptEach(ctx, reqs, b.Accept)
 }
 
 func (b *slowBackend) Notification(ctx context.Context, _ string, _ notifier.ID) (*notifier.Notification, error) {

@@ -57,13 +57,28 @@ type accepter struct {
 	t    *Tracer
 }
 
-// Accept traces a request. If the caller is tracing, its trace gets a span that links to the
-// notification's trace.
+// Accept traces a request.
 func (a *accepter) Accept(ctx context.Context, req notifier.Request) (notifier.Accepted, error) {
 	began := time.Now()
 	acc, err := a.next.Accept(ctx, req)
-	ended := time.Now()
+	a.record(ctx, &req, acc, err, began, time.Now())
+	return acc, err
+}
 
+// AcceptGroup traces each request.
+func (a *accepter) AcceptGroup(ctx context.Context, reqs []*notifier.Request) ([]notifier.Accepted, []error) {
+	began := time.Now()
+	results, errs := a.next.AcceptGroup(ctx, reqs)
+	ended := time.Now()
+	for i, req := range reqs {
+		a.record(ctx, req, results[i], errs[i], began, ended)
+	}
+	return results, errs
+}
+
+// record creates the spans of a request. If the caller is tracing, its trace gets a span that links to the
+// notification's trace.
+func (a *accepter) record(ctx context.Context, req *notifier.Request, acc notifier.Accepted, err error, began, ended time.Time) {
 	about := []attribute.KeyValue{keyType.String(req.Type)}
 	if err == nil {
 		about = append(about, keyID.String(acc.ID.String()), keyReplayed.Bool(acc.Replayed))
@@ -93,7 +108,6 @@ func (a *accepter) Accept(ctx context.Context, req notifier.Request) (notifier.A
 	if made {
 		span(acceptSpanRef(acc.ID).asRoot(context.Background()), "accept", answered...)
 	}
-	return acc, err
 }
 
 // callerSpan returns the span of the HTTP or gRPC client that made the request.

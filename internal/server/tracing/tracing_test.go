@@ -19,6 +19,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func newMemoryTracer() (*Tracer, *tracetest.InMemoryExporter) {
@@ -60,6 +61,10 @@ type accepterFunc func(notifier.Request) (notifier.Accepted, error)
 
 func (a accepterFunc) Accept(_ context.Context, r notifier.Request) (notifier.Accepted, error) {
 	return a(r)
+}
+
+func (a accepterFunc) AcceptGroup(ctx context.Context, reqs []*notifier.Request) ([]notifier.Accepted, []error) {
+	return testkit.AcceptEach(ctx, reqs, a.Accept)
 }
 
 // Only a new notification gets an accept span.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -86,10 +87,11 @@ type Batcher[I, O any] struct {
 
 // item is a submitted input. Its out and err fields are valid once done.Wait returns.
 type item[I, O any] struct {
-	in   I
-	out  O
-	err  error
-	done sync.WaitGroup
+	in     I
+	out    O
+	err    error
+	done   sync.WaitGroup
+	isDone atomic.Bool
 
 	queuedAt   time.Time
 	bytes      int
@@ -106,11 +108,13 @@ func newItem[I, O any](in I) *item[I, O] {
 
 func (i *item[I, O]) succeed(out O) {
 	i.out = out
+	i.isDone.Store(true)
 	i.done.Done()
 }
 
 func (i *item[I, O]) fail(err error) {
 	i.err = err
+	i.isDone.Store(true)
 	i.done.Done()
 }
 
@@ -124,7 +128,10 @@ func New[I, O any](cfg Config[I, O]) *Batcher[I, O] {
 
 // Submit queues an item and waits for its result. It cannot be cancelled, because the
 // caller must find out whether the item was written.
-func (b *Batcher[I, O]) Submit(in I) (out O, err error) {
+func (b *Batcher[I, O]) Submit(in I) (O, error) { return b.Start(in).Wait() }
+
+// Start is like Submit, but does not wait.
+func (b *Batcher[I, O]) Start(in I) Pending[I, O] {
 	it := newItem[I, O](in)
 	it.urgent = b.cfg.Urgent != nil && b.cfg.Urgent(in)
 	if b.cfg.Bytes != nil {
@@ -132,14 +139,25 @@ func (b *Batcher[I, O]) Submit(in I) (out O, err error) {
 	}
 	b.mu.Lock()
 	if b.stopped {
-		b.mu.Unlock()
-		return out, ErrStopped
+		it.fail(ErrStopped)
+	} else {
+		b.enqueue(it)
 	}
-	b.enqueue(it)
 	b.mu.Unlock()
 	b.Wake()
-	it.done.Wait()
-	return it.out, it.err
+	return Pending[I, O]{it}
+}
+
+// Pending is the future result of [Batcher.Start].
+type Pending[I, O any] struct{ item *item[I, O] }
+
+// IsDone reports whether Wait would return at once.
+func (p Pending[I, O]) IsDone() bool { return p.item.isDone.Load() }
+
+// Wait returns the item's result.
+func (p Pending[I, O]) Wait() (O, error) {
+	p.item.done.Wait()
+	return p.item.out, p.item.err
 }
 
 // enqueue adds an item to the queue. The caller holds b.mu.

@@ -43,6 +43,9 @@ func AgeFloors(l *Ledger, d time.Duration) {
 	l.floors.Store(&aged)
 }
 
+// CountFailover makes the ledger behave as if a connection had found a new server.
+func CountFailover(l *Ledger) { l.failover.changes.Add(1) }
+
 // OldestNode is the schema version of the oldest release that can run on this release's schema.
 const OldestNode = oldestNode
 

@@ -85,6 +85,10 @@ func TestFloors_FindEveryRow(t *testing.T) {
 				}
 				postgres.AgeFloors(f.l, 45*time.Second)
 			},
+			"failover that brings back a finished row": func(f *flooredLane) {
+				f.commitLate(10*time.Minute, delay)
+				postgres.CountFailover(f.l)
+			},
 			"clock set back": func(f *flooredLane) {
 				f.setClock(time.Minute)
 				f.commitLate(time.Second, delay)

@@ -153,6 +153,19 @@ func TestSetupPostgres_TouchesOnlyItsOwn(t *testing.T) {
 	})
 }
 
+// A database that an operator has recreated lacks the comment of a complete setup, but its nodes use their passwords.
+func TestSetupPostgres_RefusesARecreatedDatabase(t *testing.T) {
+	e2e.RequireFullRun(t)
+	t.Parallel()
+	forEachAdministrator(t, func(s *postgresSite) {
+		s.setUp()
+		s.sql("postgres", "DROP DATABASE notifier WITH (FORCE)", "CREATE DATABASE notifier OWNER notifier_owner")
+		s.want(0, "applied", "migrate")
+		s.wantAfter("mkdir staging", 1, "the database notifier exists", "setup-postgres -config staging/notifier.yaml")
+		s.send(1)
+	})
+}
+
 func TestMigrate_UpdatesPermissions(t *testing.T) {
 	e2e.RequireFullRun(t)
 	t.Parallel()

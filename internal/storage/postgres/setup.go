@@ -32,6 +32,9 @@ func CheckDatabaseName(name string) error {
 	return nil
 }
 
+// startedBySetup is the comment on a database that Setup has not completed yet.
+const startedBySetup = "Being created by notifier setup-postgres"
+
 // ErrOtherNodeURL reports that Setup.NodeURL is not the login that Setup would create.
 var ErrOtherNodeURL = errors.New("it is not a working URL of this database's nodes")
 
@@ -54,7 +57,7 @@ type Setup struct {
 }
 
 // Run reports whether it has changed anything. It can be interrupted and repeated: comments mark the roles as its own,
-// and the database as complete.
+// and the database as started or complete.
 func (s *Setup) Run(ctx context.Context) (changed bool, err error) {
 	if s.admin, err = connectWithoutSettings(ctx, s.AdminURL, "notifier setup"); err != nil {
 		return false, err
@@ -105,6 +108,8 @@ type setupState struct {
 	isComplete           bool
 	ownersOtherDatabase  string
 	adminRole            string
+	// hasOtherLedger is true if the database belongs to the owner's role, but has a ledger that Setup did not create.
+	hasOtherLedger bool
 }
 
 func (s *Setup) inspect(ctx context.Context) (found setupState, err error) {
@@ -112,21 +117,48 @@ func (s *Setup) inspect(ctx context.Context) (found setupState, err error) {
 		SELECT (SELECT rolsuper OR rolcreaterole AND rolcreatedb FROM pg_roles WHERE rolname = current_user),
 			array(SELECT rolname FROM roles WHERE own), array(SELECT rolname FROM roles WHERE NOT own ORDER BY 1),
 			coalesce((SELECT pg_get_userbyid(datdba)::text FROM pg_database WHERE datname = $2), ''),
-			EXISTS (SELECT FROM pg_database WHERE datname = $2 AND shobj_description(oid, 'pg_database') = $1),
+			coalesce((SELECT shobj_description(oid, 'pg_database') FROM pg_database WHERE datname = $2), ''),
 			coalesce((SELECT min(datname::text) FROM pg_database WHERE datname <> $2 AND datdba = to_regrole($3)), ''), session_user::text`
+	var comment string
 	err = s.admin.QueryRow(ctx, inspect, createdBySetup, s.Database, s.role("owner"), s.role("node"), s.role("reader")).
-		Scan(&found.mayCreate, &found.ownRoles, &found.otherRoles, &found.databaseOwner, &found.isComplete, &found.ownersOtherDatabase, &found.adminRole)
+		Scan(&found.mayCreate, &found.ownRoles, &found.otherRoles, &found.databaseOwner, &comment, &found.ownersOtherDatabase, &found.adminRole)
 	if suffix, ok := strings.CutPrefix(s.admin.Config().User, found.adminRole); ok {
 		s.loginSuffix = suffix
 	}
+	found.isComplete = comment == createdBySetup
+	// A run that was killed before it commented on the database has left it empty.
+	isUnmarked := found.databaseOwner == s.role("owner") && !found.isComplete && comment != startedBySetup
+	if err == nil && isUnmarked && len(found.otherRoles) == 0 {
+		found.hasOtherLedger, err = s.hasLedger(ctx)
+	}
 	return found, err
+}
+
+// hasLedger reports whether any schema of the existing database has a ledger.
+func (s *Setup) hasLedger(ctx context.Context) (found bool, err error) {
+	c, err := s.connectToDatabase(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer c.Close(context.WithoutCancel(ctx))
+	err = c.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_class WHERE relname = 'attempt_end')`).Scan(&found)
+	return found, err
+}
+
+// connectToDatabase connects to the new database as the administrator.
+func (s *Setup) connectToDatabase(ctx context.Context) (*pgx.Conn, error) {
+	address, err := s.adminURLInDatabase("")
+	if err != nil {
+		return nil, err
+	}
+	return connectWithoutSettings(ctx, address, "notifier setup")
 }
 
 // check fails if the setup would touch anything that is not its own, or a password that may be in use.
 func (s *Setup) check(ctx context.Context, found setupState) error {
 	const otherName = "choose another name with -database"
 	switch {
-	case found.databaseOwner != "" && found.databaseOwner != s.role("owner"):
+	case found.databaseOwner != "" && found.databaseOwner != s.role("owner"), found.hasOtherLedger:
 		return fmt.Errorf("the database %s exists, and setup-postgres did not create it: %s", s.Database, otherName)
 	case len(found.otherRoles) > 0:
 		return fmt.Errorf("the role %s exists, and setup-postgres did not create it: %s", found.otherRoles[0], otherName)
@@ -232,12 +264,11 @@ func (s *Setup) createDatabase(ctx context.Context, found setupState) error {
 			return err
 		}
 	}
-	// On Azure, the schema belongs to the administrators instead of the database's owner.
-	address, err := s.adminURLInDatabase("")
-	if err != nil {
+	if _, err := s.admin.Exec(ctx, `COMMENT ON DATABASE `+s.quotedDatabase()+` IS '`+startedBySetup+`'`); err != nil {
 		return err
 	}
-	c, err := connectWithoutSettings(ctx, address, "notifier setup")
+	// On Azure, the schema belongs to the administrators instead of the database's owner.
+	c, err := s.connectToDatabase(ctx)
 	if err != nil {
 		return err
 	}

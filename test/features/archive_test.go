@@ -82,3 +82,17 @@ func TestArchive_KeepsTenantsApart(t *testing.T) {
 		t.Errorf("acme's exports have another tenant's message:\n%s", got)
 	}
 }
+
+func TestArchive_OmitsTypesThatTheKeyLacks(t *testing.T) {
+	e2e.RequireFullRun(t)
+	t.Parallel()
+	o := newAdminShell(t)
+	addKey := func(flags string) string {
+		return "export NOTIFIER_API_KEY=" + lastMatch(keyPattern, o.want(0, "added", "keys add -scopes send,read,export "+flags))
+	}
+	all, limited := addKey("-name all"), addKey("-name limited -types 'order_*'")
+	o.startNode()
+	o.wantAfter(all, 0, "sent", "send -type note -key k -recipient u -data text=hi -wait 30s -to email=ann@example.com")
+	o.wantAfter(limited, 0, "nothing to do", "export -archive archive")
+	o.wantAfter(all, 1, "use a directory for each", "export -archive archive")
+}

@@ -79,6 +79,13 @@ func TestCheckLive_SendsTestMessages(t *testing.T) {
 	o.want(2, "-to sms", "check -live -to email=ann@example.com -to sms=12")
 	o.want(2, "no fcm account", args+" -to fcm="+e2e.AddressOf(o.sim, "fcm", 1))
 	o.want(2, "require -live", "check -to email=ann@example.com")
+	// A server would reject a status callback for a test message.
+	o.configure("public_url: http://" + testkit.FreeAddress(t))
+	o.sim.Watch(func(r *simulate.Request) {
+		if strings.Contains(string(r.Body), "StatusCallback") {
+			t.Errorf("got the request %s, want no status callback", r.Body)
+		}
+	})
 	// The customer's broken account fails its check, but gets no message.
 	output := o.want(3, "1 account failed", args)
 	if strings.Count(output, "test message") != 6 || strings.Count(output, ": sent") != 6 || len(o.sim.Effects()) != 6 {

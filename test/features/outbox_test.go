@@ -96,6 +96,26 @@ func TestOutbox_OldRows(t *testing.T) {
 	e2e.WantRelayed(t, node, o.sim, map[string]int{"r6003@example.com": 1})
 }
 
+func TestOutbox_ForwardsForItsTenant(t *testing.T) {
+	e2e.RequireFullRun(t)
+	t.Parallel()
+	app := servertest.SharedPostgres(t).Database(t)
+	e2e.ExecSQL(t, app, outbox.Schema)
+	insertRows(t, app, 1, 1, "0")
+	o := newAdminShell(t)
+	useKeyOf := func(tenant string) string {
+		return "export NOTIFIER_API_KEY=" + lastMatch(keyPattern, o.want(0, "added", "keys add -scopes read -name "+tenant+" -tenant "+tenant))
+	}
+	other, own := useKeyOf("default"), useKeyOf("acme")
+	o.configure(fmt.Sprintf("outbox: {source: %q, tenant: acme}", app))
+	o.startNode()
+	awaitRows(t, app, "state = 'accepted'", 1)
+	o.wantAfter(own, 0, "ntf_", "list")
+	if got := o.wantAfter(other, 0, "", "list"); strings.Contains(got, "ntf_") {
+		t.Errorf("the tenant default lists %s, want no notification", got)
+	}
+}
+
 // Two nodes share the outbox. A copy of their ledger takes no row while they run, and takes over once they are gone.
 func TestOutbox_TwoNodesAndACopy(t *testing.T) {
 	e2e.RequireFullRun(t)

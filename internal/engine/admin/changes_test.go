@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -11,6 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/request"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/storage/transfer"
@@ -71,6 +73,37 @@ func TestChanges(t *testing.T) {
 			if got := countChanges(t, s, q); len(got) > 0 {
 				t.Errorf("%+v: got %d records, want none", q, len(got))
 			}
+		}
+	})
+}
+
+// slowTranscripts is a ledger whose reads are so slow that a page ends after two notifications.
+type slowTranscripts struct{ store.Database }
+
+func (l slowTranscripts) Transcripts(ctx context.Context, tenant string, ids []notifier.ID, maxBytes int) ([]ledger.Transcript, int, error) {
+	time.Sleep(exportPageTime / 2)
+	return l.Database.Transcripts(ctx, tenant, ids[:1], maxBytes)
+}
+
+func TestChanges_ContinuesAPageThatEndedEarly(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := enginetest.New(t, sqlite.Open)
+		f.Ledger.Database = slowTranscripts{f.Ledger.Database}
+		want := map[string]int{}
+		var ids []notifier.DeliveryID
+		for _, age := range []string{"late", "recent"} {
+			time.Sleep(2 * ledger.LateAfter)
+			for i := range 5 {
+				ids = append(ids, f.Accept(fmt.Sprint(age, i)))
+				want[fmt.Sprint(age, i, " cancelled")] = 1
+			}
+		}
+		since := time.Now()
+		_, err := f.Ledger.CancelMany(t.Context(), tenant, ids, notifier.Cancellation{Reason: notifier.ReasonOperator})
+		enginetest.Must(t, err)
+		if diff := cmp.Diff(want, countChanges(t, newService(f), request.ChangeQuery{Tenant: tenant, Since: since})); diff != "" {
+			t.Errorf("records (-want +got):\n%s", diff)
 		}
 	})
 }

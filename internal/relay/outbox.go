@@ -11,8 +11,12 @@ import (
 	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
-// deleteRows is the most rows that one statement deletes.
-const deleteRows = 5000
+const (
+	// deleteRows is the most rows that one statement deletes.
+	deleteRows = 5000
+	// closeTimeout limits Outbox.Close. The driver waits 15 seconds for a database that has stopped responding.
+	closeTimeout = time.Second
+)
 
 // Outbox is a Postgres source that connects when it is first read, for a relay inside the server.
 type Outbox struct {
@@ -53,6 +57,19 @@ func NewOutbox(address func() string, log *slog.Logger) (*Outbox, error) {
 		return nil, err
 	}
 	return &Outbox{postgresSource: s, log: log}, nil
+}
+
+// Close closes the connections. After closeTimeout, it continues in the background.
+func (o *Outbox) Close() {
+	closed := make(chan struct{})
+	go func() {
+		defer close(closed)
+		o.postgresSource.Close()
+	}()
+	select {
+	case <-closed:
+	case <-time.After(closeTimeout):
+	}
 }
 
 func (o *Outbox) processBatch(ctx context.Context, forward forwardFunc) error {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier/client/outbox"
 	"github.com/notifier/notifier/internal/testkit"
@@ -113,6 +114,29 @@ func TestOutbox_ForwardsForItsTenant(t *testing.T) {
 	o.wantAfter(own, 0, "ntf_", "list")
 	if got := o.wantAfter(other, 0, "", "list"); strings.Contains(got, "ntf_") {
 		t.Errorf("the tenant default lists %s, want no notification", got)
+	}
+}
+
+// The API is unavailable from the signal until the next start.
+func TestOutbox_HungDatabaseDoesNotDelayAStop(t *testing.T) {
+	e2e.RequireFullRun(t)
+	t.Parallel()
+	server := servertest.SharedPostgres(t)
+	app := server.Database(t)
+	e2e.ExecSQL(t, app, outbox.Schema)
+	proxy := servertest.NewProxy(t, server.Addr())
+	o := newAdminShell(t)
+	o.configure(fmt.Sprintf("outbox: {source: %q}", proxy.URL(app)))
+	node := o.startNode()
+	insertRows(t, app, 1, 1, "0")
+	awaitRows(t, app, "state = 'accepted'", 1)
+
+	proxy.Blackhole(true)
+	time.Sleep(time.Second) // several polls
+	began := time.Now()
+	node.Stop()
+	if took := time.Since(began); took > 15*time.Second {
+		t.Errorf("the node took %v to stop, want about three seconds", took)
 	}
 }
 

@@ -31,6 +31,9 @@ import (
 // copyCheckInterval is how long a paused ledger trusts that no other copy is running. Each check can take seconds.
 const copyCheckInterval = 30 * time.Second
 
+// outboxStopTimeout keeps an application's database that has stopped responding from delaying a restart.
+const outboxStopTimeout = 2 * time.Second
+
 // outbox is the relay that runs inside the server.
 type outbox struct {
 	source *relay.Outbox
@@ -72,6 +75,7 @@ func (s *Service) openOutbox(c *config.Settings, served api.Config) (*outbox, er
 	}
 	o.relay = relay.New(o.source, sender, relay.Config{
 		MaxAge: relay.DefaultMaxAge, KeepLifetimes: true, DedupeWindow: o.dedupeWindow, Hold: o.mustHold, Registerer: served.Registerer,
+		StopTimeout: outboxStopTimeout,
 	}, o.log)
 	return o, nil
 }

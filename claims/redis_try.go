@@ -16,15 +16,6 @@ type Timed struct {
 // TryAcquire takes many claims with little CPU, and reports which were granted. The others may or may not have been
 // acquired: call [Redis.Acquire] for each.
 func (r *Redis) TryAcquire(ctx context.Context, all []Timed) []bool {
-	return r.try(ctx, all, setCommand, setArguments, "OK")
-}
-
-// TryRenew is like [Redis.TryAcquire] for [Redis.Renew].
-func (r *Redis) TryRenew(ctx context.Context, all []Timed) []bool {
-	return r.try(ctx, all, renewScript, renewArguments, int64(1))
-}
-
-func (r *Redis) try(ctx context.Context, all []Timed, s *redisscript.Script, arguments func(Claim, time.Duration) []any, success any) []bool {
 	succeeded := make([]bool, len(all))
 	keys, calls := make([]string, len(all)), make([]redisscript.Call, len(all))
 	for i, t := range all {
@@ -32,10 +23,10 @@ func (r *Redis) try(ctx context.Context, all []Timed, s *redisscript.Script, arg
 			return succeeded
 		}
 		keys[i] = r.redisKey(t.Key)
-		calls[i] = redisscript.Call{Keys: keys[i : i+1], Args: arguments(t.Claim, t.TTL)}
+		calls[i] = redisscript.Call{Keys: keys[i : i+1], Args: setArguments(t.Claim, t.TTL)}
 	}
-	for i, reply := range r.run.Try(ctx, s, calls) {
-		succeeded[i] = reply == success
+	for i, reply := range r.run.Try(ctx, setCommand, calls) {
+		succeeded[i] = reply == "OK"
 	}
 	return succeeded
 }

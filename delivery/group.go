@@ -15,6 +15,9 @@ import (
 //
 // A group decides nothing, and writes in the same order as a lone attempt. A step repeats any call that was denied or
 // failed, and [attempt.end] releases whatever the group has taken.
+//
+// The renewal after a permit is not made ahead. A node writes one batch of permits at a time, so every account would wait
+// for that round trip.
 
 const (
 	// minGroup is the size from which a group saves time.
@@ -87,18 +90,4 @@ func (e *Engine) claimAndSpendAhead(group []*attempt) {
 			at.faultPoint(capsAfter)
 		}
 	}
-}
-
-// extendClaimsAhead makes the first call of extendClaimForPermit for the attempts of a batch that have got a permit.
-func (e *Engine) extendClaimsAhead(attempts []*attempt, granted []bool) {
-	if len(attempts) < minGroup || !e.coord.CallsAhead() || slices.ContainsFunc(attempts, (*attempt).isUrgent) {
-		return
-	}
-	claims := make([]coord.TimedClaim, 0, len(attempts))
-	for i, at := range attempts {
-		if granted[i] {
-			claims = append(claims, coord.TimedClaim{Claim: &at.claim, TTL: at.permittedClaimTTL()})
-		}
-	}
-	e.coord.RenewAhead(claims)
 }

@@ -12,8 +12,12 @@ import (
 // own method then returns without a call. Every call is idempotent, so that method repeats the others, and handles their
 // denials and errors.
 
-// aheadTimeout limits the delay that calling ahead adds while the store is unresponsive.
-const aheadTimeout = 100 * time.Millisecond
+const (
+	// aheadTimeout limits the delay that calling ahead adds while the store is unresponsive.
+	aheadTimeout = 100 * time.Millisecond
+	// aheadBackoff keeps a store that is always slower than aheadTimeout from getting each call twice.
+	aheadBackoff = 10 * time.Second
+)
 
 // TimedClaim is a claim with the lifetime that its next call requests.
 type TimedClaim struct {
@@ -21,39 +25,37 @@ type TimedClaim struct {
 	TTL time.Duration
 }
 
-// CallsAhead reports whether the methods that call ahead may be used. They need a Redis that is available.
+// CallsAhead reports whether the methods that call ahead may be used. They need a Redis that is available and fast.
 func (c *Client) CallsAhead() bool {
 	_, isRedis := c.claims.(*claims.Redis)
-	return isRedis && !c.down.Load()
+	resumesAt := c.aheadResumesAt.Load()
+	return isRedis && !c.down.Load() && (resumesAt == nil || !time.Now().Before(*resumesAt))
 }
 
 // AcquireAhead makes the call of [Claim.Acquire] for the claims that are free.
 func (c *Client) AcquireAhead(all []TimedClaim) {
-	for i, acquired := range c.tryClaims(all, (*claims.Redis).TryAcquire) {
+	timed := make([]claims.Timed, len(all))
+	for i, t := range all {
+		timed[i] = claims.Timed{Claim: t.id, TTL: t.limitTTL(t.TTL)}
+	}
+	store := c.claims.(*claims.Redis)
+	for i, acquired := range c.callAhead(func(ctx context.Context) []bool { return store.TryAcquire(ctx, timed) }) {
 		all[i].acquiredAhead = acquired
+		all[i].extendMaxExpiry(all[i].TTL)
 	}
 }
 
 // IsAcquiredAhead reports whether the next Acquire will succeed without a call.
 func (c *Claim) IsAcquiredAhead() bool { return c.acquiredAhead }
 
-// RenewAhead makes the call of [Claim.Renew]. The next Renew of each claim must request the same lifetime.
-func (c *Client) RenewAhead(all []TimedClaim) {
-	for i, renewed := range c.tryClaims(all, (*claims.Redis).TryRenew) {
-		all[i].renewedAhead = renewed
-	}
-}
-
-func (c *Client) tryClaims(all []TimedClaim, try func(*claims.Redis, context.Context, []claims.Timed) []bool) []bool {
-	timed := make([]claims.Timed, len(all))
-	for i, t := range all {
-		timed[i] = claims.Timed{Claim: t.id, TTL: t.limitTTL(t.TTL)}
-	}
+// callAhead runs call with a timeout. If that expires, attempts make their own calls for aheadBackoff.
+func (c *Client) callAhead(call func(context.Context) []bool) []bool {
 	ctx, cancel := context.WithTimeout(context.Background(), aheadTimeout)
 	defer cancel()
-	succeeded := try(c.claims.(*claims.Redis), ctx, timed)
-	for _, t := range all {
-		t.extendMaxExpiry(t.TTL)
+	began := time.Now()
+	succeeded := call(ctx)
+	if time.Since(began) >= aheadTimeout {
+		c.aheadResumesAt.Store(new(time.Now().Add(aheadBackoff)))
 	}
 	return succeeded
 }
@@ -73,9 +75,7 @@ func (c *Client) SpendAhead(all []*CapUnits) {
 			sends = append(sends, caps.Send{Unit: u.groups[0].unit, Holder: u.holderID(), Caps: u.groups[0].caps})
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), aheadTimeout)
-	defer cancel()
-	for i, granted := range store.TrySpend(ctx, sends) {
+	for i, granted := range c.callAhead(func(ctx context.Context) []bool { return store.TrySpend(ctx, sends) }) {
 		u := tried[i]
 		u.rebuilds = rebuilds
 		u.spent = 1 // even a call without a response may have been executed, and must then be refunded

@@ -1,8 +1,10 @@
 package coord
 
 import (
+	"context"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -25,7 +27,6 @@ func newAheadFixture(t *testing.T) *aheadFixture {
 	runner := redisscript.NewRunner(servertest.NewRedis(t).Client())
 	f := &aheadFixture{Client: NewClient(claims.NewRedis(runner, "test"), caps.NewRedis(runner, "test"), false, slog.New(slog.DiscardHandler)), t: t}
 	f.wantSpend(f.newUnits("first"), true)
-	f.newClaim("first").Renew(t.Context(), time.Minute)
 	return f
 }
 
@@ -61,19 +62,44 @@ func (f *aheadFixture) wantSpend(u *CapUnits, granted bool) {
 	}
 }
 
-func TestRenewAhead_ReportsLostClaim(t *testing.T) {
+func TestAcquireAhead_LeavesHeldClaim(t *testing.T) {
 	t.Parallel()
 	f := newAheadFixture(t)
-	held, lost := f.newClaim("held"), f.newClaim("lost")
-	_, err := held.Acquire(t.Context(), time.Minute)
+	_, err := f.newClaim("held").Acquire(t.Context(), time.Minute)
 	enginetest.Must(t, err)
-	f.RenewAhead([]TimedClaim{{held, time.Minute}, {lost, time.Minute}})
-	if !held.Renew(t.Context(), time.Minute) {
-		t.Error("a claim that is held was reported as lost")
+	free, held := f.newClaim("free"), f.newClaim("held")
+	f.AcquireAhead([]TimedClaim{{free, time.Minute}, {held, time.Minute}})
+	if held.IsAcquiredAhead() {
+		t.Error("another attempt's claim was reported as acquired")
 	}
-	if lost.Renew(t.Context(), time.Minute) {
-		t.Error("a claim that is not in Redis was reported as held")
+	if got, err := free.Acquire(t.Context(), time.Minute); err != nil || got.Status != claims.StatusGranted {
+		t.Errorf("got %+v, %v; want the free claim granted", got, err)
 	}
+}
+
+func TestCallsAhead_BacksOffAfterATimeout(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := NewClient(&claims.Redis{}, caps.NewMemory(), false, slog.New(slog.DiscardHandler))
+		callFor := func(latency time.Duration) {
+			c.callAhead(func(context.Context) []bool {
+				time.Sleep(latency)
+				return nil
+			})
+		}
+		callFor(aheadTimeout - time.Millisecond)
+		if !c.CallsAhead() {
+			t.Error("a call within the timeout stopped the calls ahead")
+		}
+		callFor(aheadTimeout)
+		if c.CallsAhead() {
+			t.Error("the calls ahead continued after a timeout")
+		}
+		time.Sleep(aheadBackoff)
+		if !c.CallsAhead() {
+			t.Error("the calls ahead did not resume")
+		}
+	})
 }
 
 func TestSpendAhead_IsRefunded(t *testing.T) {

@@ -23,8 +23,8 @@ type Claim struct {
 	lifetime clock.Period
 	// maxExpiry is the latest time, in Unix nanoseconds, at which the claim may still exist.
 	maxExpiry atomic.Int64
-	// acquiredAhead and renewedAhead are true if the next such call has already succeeded. See ahead.go.
-	acquiredAhead, renewedAhead bool
+	// acquiredAhead is true if the next Acquire has already succeeded. See ahead.go.
+	acquiredAhead bool
 }
 
 // NewClaim returns the claim for a leased delivery, without acquiring it. validity points
@@ -70,10 +70,6 @@ func (c *Claim) acquireOnce(ctx context.Context, ttl time.Duration) (claims.Answ
 // Renew extends the claim and reports whether this attempt still holds it. If the store
 // is unavailable, Renew returns true.
 func (c *Claim) Renew(ctx context.Context, ttl time.Duration) bool {
-	if c.renewedAhead {
-		c.renewedAhead = false
-		return true
-	}
 	ctx, cancel := c.client.withLeaseTimeout(ctx, bestEffortTimeout, c.validity)
 	defer cancel()
 	defer c.extendMaxExpiry(ttl)

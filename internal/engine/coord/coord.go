@@ -88,6 +88,8 @@ type Client struct {
 	rebuilding atomic.Bool
 	// rebuilds is the number of cap rebuilds started so far.
 	rebuilds atomic.Int64
+	// aheadResumesAt is nil until a call ahead has timed out.
+	aheadResumesAt atomic.Pointer[time.Time]
 }
 
 // NewClient returns a Client. inProcess is true if claims and caps are in process memory.

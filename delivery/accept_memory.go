@@ -24,7 +24,8 @@ const (
 	// enough to limit the memory that it uses.
 	smallContent = 32 << 10
 	// maxPartBytes is the size of content from which the rest of a group waits until that content is stored.
-	maxPartBytes = 1 << 20
+	// A smaller part would take more commits than single requests do.
+	maxPartBytes = maxCommitBytes
 	// maxBudgetWait limits a request's wait for memory, so that it can be stored before the APIs' write timeout.
 	maxBudgetWait = 5 * time.Second
 )

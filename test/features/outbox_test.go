@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -172,4 +173,30 @@ func TestOutbox_TwoNodesAndACopy(t *testing.T) {
 	if _, body := staging.ReadStatus(""); strings.Contains(body, "outbox") {
 		t.Errorf("got %s, want no problem of the outbox", body)
 	}
+}
+
+// A SQLite copy cannot see production, and its allowlist would suppress every row that it took.
+func TestOutbox_RestoredLedgerWithAnAllowlist(t *testing.T) {
+	e2e.RequireFullRun(t)
+	t.Parallel()
+	app := servertest.SharedPostgres(t).Database(t)
+	e2e.ExecSQL(t, app, outbox.Schema)
+	o := newAdminShell(t)
+	o.configure(fmt.Sprintf("outbox: {source: %q}\nonly: ['*@example.com']", app))
+	node := o.startNode()
+	insertRows(t, app, 1, 1, "0")
+	awaitRows(t, app, "state = 'accepted'", 1)
+	o.want(0, "backed up", "backup copy.db")
+	node.Stop()
+	o.want(0, "restored", "restore copy.db")
+
+	insertRows(t, app, 2, 2, "0")
+	node = o.startNode()
+	awaitStatusText(t, node, "this restored ledger has an allowlist")
+	time.Sleep(time.Second) // several polls
+	awaitRows(t, app, "state = 'pending'", 1)
+
+	pause := regexp.MustCompile(`pau_\w+`).FindString(o.want(0, "ledger_rewound", "pauses"))
+	o.want(0, "", "resume "+pause)
+	awaitRows(t, app, "state = 'accepted'", 2)
 }

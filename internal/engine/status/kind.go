@@ -22,9 +22,10 @@ var (
 
 // These kinds are about the outbox that the server forwards. The node's other work continues.
 var (
-	OutboxFailing  = &Kind{Level: Critical, Summary: "The outbox is not being forwarded; see the server log"}
-	OutboxRejected = &Kind{Level: Critical, Summary: "Every new row of the outbox is invalid or rejected; see the server log"}
-	OutboxHeld     = &Kind{Level: Critical, Summary: "The outbox is stopped, because another copy of this ledger is running"}
+	OutboxFailing   = &Kind{Level: Critical, Summary: "The outbox is not being forwarded; see the server log"}
+	OutboxRejected  = &Kind{Level: Critical, Summary: "Every new row of the outbox is invalid or rejected; see the server log"}
+	OutboxHeld      = &Kind{Level: Critical, Summary: "The outbox is stopped, because another copy of this ledger is running"}
+	OutboxOfRestore = &Kind{Level: Critical, Summary: "The outbox is stopped, because this restored ledger has an allowlist; if it is a copy, remove the outbox setting before you resume"}
 )
 
 // These kinds are the symptoms of an account, which have a gauge or a log message.

@@ -41,8 +41,10 @@ type outbox struct {
 	keep   time.Duration
 	ops    *operations.Service
 	log    *slog.Logger
-	// held is true while another copy of the ledger is running.
-	held atomic.Bool
+	// hasAllowlist reports whether the server sends only to the addresses in the setting "only".
+	hasAllowlist func() bool
+	// heldAs is the problem that stops the outbox, or nil.
+	heldAs atomic.Pointer[status.Kind]
 
 	mu sync.Mutex
 	// clearedPause is the pause during which no other copy was found at clearedAt.
@@ -58,6 +60,7 @@ func (s *Service) openOutbox(c *config.Settings, served api.Config) (*outbox, er
 		return nil, nil
 	}
 	o := &outbox{keep: c.Outbox.Keep, ops: s.ops, log: s.log.With("component", "outbox")}
+	o.hasAllowlist = func() bool { return len(s.settings.Load().Only) > 0 }
 	secret := rand.Text()
 	hash := sha256.Sum256([]byte(secret))
 	served.Ring = calls.NewKeyring([]calls.Key{{
@@ -108,23 +111,39 @@ func (o *outbox) deleteOldRows(ctx context.Context) (more bool, err error) {
 
 // mustHold reports whether this ledger may be a copy of one that is running. Its relay would take the original's rows.
 func (o *outbox) mustHold(ctx context.Context) bool {
+	problem, err := o.findCopy(ctx)
+	if was := o.heldAs.Swap(problem); problem != nil && problem != was {
+		o.log.Error("outbox stopped", "cause", problem.Summary)
+	}
+	return problem != nil || err != nil
+}
+
+// findCopy returns the sign that a restored ledger is a copy, or nil.
+//
+// A ledger sees another copy only through a shared Redis. An allowlist is the other sign, and the costlier one to ignore:
+// it would suppress the rows that the copy takes. A restored ledger with neither sign keeps forwarding login codes.
+func (o *outbox) findCopy(ctx context.Context) (*status.Kind, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	pauses := o.ops.Active()
 	i := slices.IndexFunc(pauses, func(p notifier.Pause) bool { return p.Cause == notifier.PauseRewound })
-	var err error
-	if i >= 0 && (pauses[i].ID != o.clearedPause || time.Since(o.clearedAt) > copyCheckInterval) {
-		if err = o.ops.CheckResume(ctx, pauses[i].ID); err == nil {
-			o.clearedPause = pauses[i].ID
-			o.clearedAt = time.Now()
-		}
+	switch {
+	case i < 0:
+		return nil, nil
+	case o.hasAllowlist():
+		return status.OutboxOfRestore, nil
+	case pauses[i].ID == o.clearedPause && time.Since(o.clearedAt) <= copyCheckInterval:
+		return nil, nil
 	}
-	conflict, ok := errors.AsType[*notifier.Error](err)
-	isCopy := ok && conflict.Code == notifier.CodeStateConflict
-	if was := o.held.Swap(isCopy); isCopy && !was {
-		o.log.Error("outbox stopped: another copy of this ledger is running")
+	err := o.ops.CheckResume(ctx, pauses[i].ID)
+	if conflict, ok := errors.AsType[*notifier.Error](err); ok && conflict.Code == notifier.CodeStateConflict {
+		return status.OutboxHeld, nil
 	}
-	return err != nil
+	if err == nil {
+		o.clearedPause = pauses[i].ID
+		o.clearedAt = time.Now()
+	}
+	return nil, err
 }
 
 // problems accepts a nil outbox.
@@ -138,7 +157,8 @@ func (o *outbox) problems() (problems []status.Problem) {
 		}
 	}
 	failing := o.relay.Failing()
-	add(status.OutboxHeld, o.held.Load())
+	held := o.heldAs.Load()
+	add(held, held != nil)
 	add(status.OutboxFailing, failing.Source || failing.Server)
 	add(status.OutboxRejected, failing.Records)
 	return problems

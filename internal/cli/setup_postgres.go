@@ -65,7 +65,7 @@ func (c command) setupPostgres(ctx context.Context, p *process, args []string) (
 	done()
 	switch {
 	case errors.Is(err, postgres.ErrOtherNodeURL):
-		return fmt.Errorf("%s exists, and %w: if no node needs it, move it away and rerun the command", path, err)
+		return fmt.Errorf("%s exists, and %w: run the command in a copy of the project without that file, or move the file away if no node needs it", path, err)
 	case err != nil:
 		return err
 	case !changed:
@@ -77,7 +77,7 @@ func (c command) setupPostgres(ctx context.Context, p *process, args []string) (
 		fmt.Fprintf(p.stdout, "created the database %s\n", s.Database)
 	}
 	if s.NodeURL == "" {
-		fmt.Fprintf(p.stdout, "next: set \"ledger: file:%s\" in %s, and copy both files to every node\n", ledgerURLFile, *configFile)
+		fmt.Fprintf(p.stdout, "next: set \"ledger: file:%s\" in %s, and copy both files to every node of this ledger\n", ledgerURLFile, *configFile)
 	}
 	return nil
 }

@@ -86,8 +86,12 @@ func (f *File) Discard() {
 
 // EnsureDir creates a private directory unless it exists. It does not create the parents, which may be an unmounted volume.
 func EnsureDir(dir string) error {
-	if err := os.Mkdir(dir, 0o700); !errors.Is(err, fs.ErrExist) {
-		return err
+	err := os.Mkdir(dir, 0o700)
+	switch {
+	case errors.Is(err, fs.ErrExist):
+		return nil
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("mount or create the directory %s first: %w", filepath.Dir(filepath.Clean(dir)), err)
 	}
-	return nil
+	return err
 }

@@ -64,6 +64,7 @@ func TestMaintenancePage(t *testing.T) {
 	testkit.Eventually(t, "the node has closed the old role's connections", func() bool {
 		return r.run(`psql -Atc "SELECT count(*) FROM pg_stat_activity WHERE usename = 'notifier_node'" "$OWNER_URL"`) == "0"
 	})
+	r.export("OLD_ROLE", "notifier_node")
 	// After node.sql, notifier_node is a group, and removing its password would leave the old login valid.
 	r.run(`psql -c 'ALTER ROLE notifier_node NOLOGIN' "$NOTIFIER_ADMIN_URL"`)
 	r.findPastedBlock("operations/maintenance.md", "PASSWORD NULL").wantFailure("", "the nodes used another role")

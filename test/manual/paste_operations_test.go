@@ -13,6 +13,7 @@ func TestPasteOperations_StopsAtFailure(t *testing.T) {
 		maintenancePage: {
 			{name: "no Postgres password", block: "login=node_b", prelude: "DEPLOY=a NOTIFIER_ADMIN_URL=b", message: "NEW_PASSWORD"},
 			{name: "no administrator's URL", block: "PASSWORD NULL", message: "NOTIFIER_ADMIN_URL"},
+			{name: "no old role", block: "PASSWORD NULL", prelude: "NOTIFIER_ADMIN_URL=b", message: "OLD_ROLE"},
 			{name: "no ledger-url", block: ">ledger-url", prelude: "NEW_PASSWORD=new", message: "ledger-url"},
 			{name: "no password for redis-url", block: ">redis-url", setup: "echo old >redis-url", message: "NEW_PASSWORD"},
 			{name: "invalid configuration", block: "systemctl restart", setup: invalidConfig, message: "listn"},

@@ -55,7 +55,7 @@ func TestPaste_KeepsPostgresPasswordInUse(t *testing.T) {
 	e2e.RequireNoError(t, err)
 	defer node.Close(t.Context())
 
-	r.findPastedBlock(maintenancePage, "PASSWORD NULL").wantFailure("", "still has connections")
+	r.findPastedBlock(maintenancePage, "PASSWORD NULL").wantFailure("OLD_ROLE=notifier_node", "still has connections")
 	r.run(`psql -c SELECT "$(cat ledger-url)"`)
 }
 

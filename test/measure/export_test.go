@@ -46,12 +46,12 @@ const (
 			SELECT i, ms * 1000 AS at, unhex(printf('%012x70008%015x', ms, i)) AS id, lower(hex(randomblob(32))) AS hash
 			FROM (SELECT i, %begin + (i - 2) / %batch * %batch * %time / %rows AS ms FROM i);
 		INSERT INTO idem SELECT tenant, %key, i, keep_until FROM copy, (SELECT * FROM idem LIMIT 1);
-		INSERT INTO notification SELECT i, id, 1, tenant, %key, type, 'u_' || i, send_order, policy_version, fingerprint, parts, at, 0, expires_at, 0
+		INSERT INTO notification SELECT i, id, 1, tenant, %key, type, 'u_' || i, send_order, policy_version, fingerprint, parts, at, 0, expires_at, 0, label
 			FROM copy, (SELECT * FROM notification LIMIT 1);
-		INSERT INTO delivery SELECT i, lane, terms, caps, replace(address, 'r1@', 'r' || i || '@'), content, collapse_id, effect_key, at, NULL
+		INSERT INTO delivery SELECT i, lane, terms, caps, replace(address, 'r1@', 'r' || i || '@'), content, collapse_id, effect_key, at, NULL, dictionary
 			FROM copy, (SELECT * FROM delivery LIMIT 1);
 		INSERT INTO outcome SELECT id, 0, i, send_order, state, reason, fence, permit_fence, owner, closed, tries, maybe, at + 9000, called, outcome, attempt_reason,
-			provider_status, provider_id, at + 1000, unit, spent_at FROM copy, (SELECT * FROM outcome LIMIT 1);
+			provider_status, provider_id, at + 1000, unit, spent_at, cause FROM copy, (SELECT * FROM outcome LIMIT 1);
 		DELETE FROM idem WHERE n = 1; DELETE FROM notification WHERE n = 1; DELETE FROM delivery WHERE d = 1; DELETE FROM outcome WHERE d = 1;
 		DELETE FROM directory; INSERT INTO directory VALUES (0, 0, %begin + %time, x''); COMMIT`
 	copyInPostgres = `SELECT make_partitions(current_date - 2, current_date);

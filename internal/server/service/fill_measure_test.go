@@ -110,10 +110,10 @@ func fillSQLite(t *testing.T, path string, rows int) {
 			SELECT i, ms, ms / 60000 AS minute, unhex(printf('%012x70008%015x', ms, i)) AS nid, %type AS type, state, %reason AS reason
 			FROM (SELECT i, %begin + i * %time / %rows AS ms, %state AS state FROM i)`,
 		`INSERT INTO idem SELECT 'default', 'filled-' || i, i + 1, (ms + 3 * 86400000) * 1000 FROM filled`,
-		`INSERT INTO notification SELECT i + 1, nid, 1, 'default', 'filled-' || i, type, 'u_' || i, 'send_first', 'sha256:1', zeroblob(32), x'00', ms * 1000, 0, 0, 0 FROM filled`,
-		`INSERT INTO delivery SELECT i + 1, 1, 1, '', '{"value":"https://example.com/u_' || i || '"}', '{"text":"Your order left"}', 'c', 'e', ms * 1000, NULL FROM filled`,
+		`INSERT INTO notification SELECT i + 1, nid, 1, 'default', 'filled-' || i, type, 'u_' || i, 'send_first', 'sha256:1', zeroblob(32), x'00', ms * 1000, 0, 0, 0, NULL FROM filled`,
+		`INSERT INTO delivery SELECT i + 1, 1, 1, '', '{"value":"https://example.com/u_' || i || '"}', '{"text":"Your order left"}', 'c', 'e', ms * 1000, NULL, NULL FROM filled`,
 		`INSERT INTO outcome SELECT nid, 0, i + 1, 'send_first', state, reason, 1, NULL, 'me', 'complete', 0, 0, ms * 1000, 1,
-			CASE state WHEN 'dead' THEN 'not_sent' ELSE state END, '', '200', 'p', ms * 1000, 1, NULL FROM filled`,
+			CASE state WHEN 'dead' THEN 'not_sent' ELSE state END, '', '200', 'p', ms * 1000, 1, NULL, '' FROM filled`,
 		insertTallies, `DROP TABLE filled`,
 	}}
 	f.exec = func(text string) error {

@@ -42,9 +42,9 @@ func TestMeasureUsage_SQLite(t *testing.T) {
 		DELETE FROM notification; DELETE FROM delivery; DELETE FROM outcome; DELETE FROM queue; DELETE FROM idem;
 		CREATE TEMP TABLE filled AS WITH RECURSIVE i(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM i WHERE i < %rows)
 			SELECT i, ms * 1000 AS at, unhex(printf('%012x70008%015x', ms, i)) AS nid FROM (SELECT i, %begin + i * %time / %rows AS ms FROM i);
-		INSERT INTO notification SELECT i, nid, 1, 't' || (i % 2000), 'k' || i, 'note_' || (i % 3), 'u', 'send_first', 'sha256:1', zeroblob(32), x'00', at, 0, 0, 0 FROM filled;
-		INSERT INTO delivery SELECT i, 1, 1, '', '{"value":"https://example.com/"}', '{"text":"Your order left"}', 'c', 'e', at, NULL FROM filled;
-		INSERT INTO outcome SELECT nid, 0, i, 'send_first', 'sent', '', 2, NULL, 'me', 'complete', 0, 0, at, 1, 'sent', '', '200', 'p', at, 1, NULL FROM filled;
+		INSERT INTO notification SELECT i, nid, 1, 't' || (i % 2000), 'k' || i, 'note_' || (i % 3), 'u', 'send_first', 'sha256:1', zeroblob(32), x'00', at, 0, 0, 0, NULL FROM filled;
+		INSERT INTO delivery SELECT i, 1, 1, '', '{"value":"https://example.com/"}', '{"text":"Your order left"}', 'c', 'e', at, NULL, NULL FROM filled;
+		INSERT INTO outcome SELECT nid, 0, i, 'send_first', 'sent', '', 2, NULL, 'me', 'complete', 0, 0, at, 1, 'sent', '', '200', 'p', at, 1, NULL, '' FROM filled;
 		INSERT INTO attempt SELECT nid, 0, 1, 'me', 'returned', 'unknown', 'time_out', 1, '', '', at, at, i, 1, NULL FROM filled WHERE i % 50 = 0;
 		INSERT INTO directory VALUES (0, 0, %begin + %time + 1, x'') ON CONFLICT DO NOTHING; COMMIT`))
 	if err := errors.Join(err, db.Close()); err != nil {

@@ -20,11 +20,12 @@ import (
 // after the first notification.
 const searchFill = `CREATE TEMP TABLE filled AS WITH RECURSIVE i(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM i WHERE i < %rows - 1)
 		SELECT i, %last + 1 + i AS n, %now - 43200000 + i * 43200000 / %rows AS ms, unhex(printf('%012x70008%015x', %now - 43200000 + i * 43200000 / %rows, i)) AS nid FROM i;
-	INSERT INTO notification SELECT n, nid, 1, 'shop', 'filled-' || i, 'order_shipped', 'u_' || i, 'send_first', 'sha256:1', zeroblob(32), x'00', ms * 1000, 0, 0, 0 FROM filled;
-	INSERT INTO delivery SELECT n, 1, 1, '', '{"value":"u_' || i || '@example.com"}', '{"title":"Your order left"}', 'c', 'e', ms * 1000 FROM filled;
+	INSERT INTO notification SELECT n, nid, 1, 'shop', 'filled-' || i, 'order_shipped', 'u_' || i, 'send_first', 'sha256:1', zeroblob(32), x'00', ms * 1000, 0, 0, 0, NULL FROM filled;
+	INSERT INTO delivery SELECT n, 1, 1, '', '{"value":"u_' || i || '@example.com"}', '{"title":"Your order left"}', 'c', 'e', ms * 1000, NULL, NULL FROM filled;
 	INSERT INTO outcome SELECT nid, 0, n, 'send_first', CASE i % 1000 WHEN 0 THEN 'rejected' WHEN 1 THEN 'unknown' ELSE 'sent' END,
-		CASE i % 1000 WHEN 0 THEN 'refused' WHEN 1 THEN 'reply_lost' ELSE '' END, 1, NULL, 'me', 'complete', 0, 0, ms * 1000, 1, 'sent', '', '200', 'p', ms * 1000, 1, NULL FROM filled;
-	INSERT INTO evidence SELECT nid, 0, 0, 'p', CASE i % 1000 WHEN 2 THEN 'receipt_delivered' ELSE 'receipt_rejected' END, 'sent',
+		CASE i % 1000 WHEN 0 THEN 'refused' WHEN 1 THEN 'reply_lost' ELSE '' END, 1, NULL, 'me', 'complete', 0, 0, ms * 1000, 1, 'sent', '', '200', 'p', ms * 1000, 1, NULL, '' FROM filled;
+	INSERT INTO evidence (nid, ordinal, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at)
+		SELECT nid, 0, 0, 'p', CASE i % 1000 WHEN 2 THEN 'receipt_delivered' ELSE 'receipt_rejected' END, 'sent',
 		CASE i % 1000 WHEN 2 THEN '' ELSE 'invalid_address' END, '', 'p', 0, ms * 1000 FROM filled WHERE i % 1000 IN (2, 3);
 	DROP TABLE filled;`
 

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -37,7 +38,8 @@ func TestMain(m *testing.M) {
 
 // TestCompare gives every sender the same steady load, and the same faults at the same moments. It counts at the
 // provider, and charges each message to the fault during which it was submitted. It fails only if notifier breaks a
-// guarantee, or if a fault that should be harmless costs notifier a message.
+// guarantee, or if a fault that should be harmless costs notifier a message. If NOTIFIER_PREVIOUS names the binary
+// of another release, that release runs too.
 func TestCompare(t *testing.T) {
 	if *runs < 1 {
 		t.Fatalf("invalid number of runs %d: must be at least 1", *runs)
@@ -89,15 +91,15 @@ type run struct {
 
 func newRun(t *testing.T, river string) *run {
 	r := &run{t: t, postgres: servertest.NewPostgres(t), redis: servertest.NewRedis(t), provider: newProvider(t)}
-	// Each order has its own node. On a shared account, send_first messages would probe an outage for claim_first.
-	r.senders = []*sender{
-		r.newPostgresNode(notifier.OrderSendFirst),
-		r.newSQLiteNode(notifier.OrderSendFirst),
-		r.newRiverSender("River, retries", river),
-		r.newPostgresNode(notifier.OrderClaimFirst),
-		r.newSQLiteNode(notifier.OrderClaimFirst),
-		r.newRiverSender("River, one attempt", river, "-attempts", "1"),
+	add := func(order notifier.Order, rival *sender) {
+		r.senders = append(r.senders, r.newNodes(order, testkit.Binary(t), "")...)
+		if previous := os.Getenv("NOTIFIER_PREVIOUS"); previous != "" {
+			r.senders = append(r.senders, r.newNodes(order, previous, ", previous release")...)
+		}
+		r.senders = append(r.senders, rival)
 	}
+	add(notifier.OrderSendFirst, r.newRiverSender("River, retries", river))
+	add(notifier.OrderClaimFirst, r.newRiverSender("River, one attempt", river, "-attempts", "1"))
 	r.forEachSender((*sender).start)
 	return r
 }

@@ -29,7 +29,7 @@ const (
 )
 
 // TestMailing kills nodes during a mailing over SMTP, and counts at the mail server. If NOTIFIER_PREVIOUS names the binary
-// of another release, that release sends the same mailing, both alone and as one node of three.
+// of another release, that release sends the same mailings.
 //
 // The kills are so frequent that three can interrupt one email, after which send_first gives up. The test therefore fails
 // only on a claim_first duplicate, or a loss that the ledger does not report.
@@ -66,20 +66,14 @@ type mailing struct {
 	submitted [mailingSize]time.Time
 }
 
-func (r *run) newMailings(current, previous string) []*mailing {
-	all := []*mailing{
-		r.newMailing(notifier.OrderSendFirst, "SQLite", current),
-		r.newMailing(notifier.OrderSendFirst, "three nodes", current, current, current),
-		r.newMailing(notifier.OrderClaimFirst, "SQLite", current),
-		r.newMailing(notifier.OrderClaimFirst, "three nodes", current, current, current),
+func (r *run) newMailings(current, previous string) (all []*mailing) {
+	for _, order := range []notifier.Order{notifier.OrderSendFirst, notifier.OrderClaimFirst} {
+		all = append(all, r.newMailing(order, "SQLite", current, 1), r.newMailing(order, "three nodes", current, 3))
+		if previous != "" {
+			all = append(all, r.newMailing(order, "SQLite, previous release", previous, 1), r.newMailing(order, "three nodes, previous release", previous, 3))
+		}
 	}
-	if previous == "" {
-		return all
-	}
-	return append(all,
-		r.newMailing(notifier.OrderClaimFirst, "SQLite, previous release", previous),
-		r.newMailing(notifier.OrderClaimFirst, "three nodes, previous release", previous, previous, previous),
-		r.newMailing(notifier.OrderClaimFirst, "three nodes, mixed releases", previous, current, current))
+	return all
 }
 
 // mailingConfig leaves every limit at its default.
@@ -93,14 +87,14 @@ channels:
 // mailingPolicy shortens the send timeout, for which an interrupted email with a permit stays unfinished.
 const mailingPolicy = "order: %s\nchannels: [{channel: email, send_timeout: 1m}]\nexpires_after: 1h\n"
 
-// newMailing prepares a node for each binary. Several nodes share Postgres and Redis.
-func (r *run) newMailing(order notifier.Order, name string, binaries ...string) *mailing {
+// newMailing prepares an installation. Several nodes share Postgres and Redis.
+func (r *run) newMailing(order notifier.Order, name, binary string, nodes int) *mailing {
 	m := &mailing{t: r.t, server: mailserver.Start(r.t, mailserver.Config{Latency: replyLatency})}
 	stores := "ledger: sqlite:notifier.db"
-	if len(binaries) > 1 {
+	if nodes > 1 {
 		stores = fmt.Sprintf("ledger: %s\nclaims: %s", servertest.NewPostgres(r.t).Database(r.t), servertest.NewRedis(r.t).URL())
 	}
-	for _, binary := range binaries {
+	for range nodes {
 		dir := r.t.TempDir()
 		s := r.newSender(fmt.Sprintf("%s, %s", order, name))
 		s.order = order

@@ -64,24 +64,25 @@ channels:
       endpoint: %q, trust_endpoint: true, ca_file: %q, allow_private: true}
 `
 
-func (r *run) newPostgresNode(order notifier.Order) *sender {
-	return r.newNode(order, "Postgres", fmt.Sprintf("ledger: %s\nclaims: %s", r.postgres.Database(r.t), r.redis.URL()))
+// newNodes returns a node of one release on each ledger. Each order has its own nodes, because on a shared account,
+// send_first messages would probe an outage for claim_first.
+func (r *run) newNodes(order notifier.Order, binary, nameSuffix string) []*sender {
+	return []*sender{
+		r.newNode(order, binary, "Postgres"+nameSuffix, fmt.Sprintf("ledger: %s\nclaims: %s", r.postgres.Database(r.t), r.redis.URL())),
+		r.newNode(order, binary, "SQLite"+nameSuffix, "ledger: sqlite:notifier.db"),
+	}
 }
 
-func (r *run) newSQLiteNode(order notifier.Order) *sender {
-	return r.newNode(order, "SQLite", "ledger: sqlite:notifier.db")
-}
-
-func (r *run) newNode(order notifier.Order, ledger, stores string) *sender {
+func (r *run) newNode(order notifier.Order, binary, name, stores string) *sender {
 	dir := r.t.TempDir()
-	s := r.newSender(fmt.Sprintf("%s, %s", order, ledger))
+	s := r.newSender(fmt.Sprintf("%s, %s", order, name))
 	s.order = order
 	testkit.WriteFiles(r.t, dir, map[string]string{
 		"notifier.yaml":            fmt.Sprintf(nodeConfig, stores, s.address, r.provider.keyFile, r.provider.url(), r.provider.caFile),
 		"policies/push.yaml":       fmt.Sprintf("order: %s\nchannels: [apns]\nexpires_after: 1h\n", order),
 		"templates/push/push.yaml": "title: Order shipped\nbody: Your order is on its way.\n",
 	})
-	s.serveWith(r.t, testkit.Binary(r.t), dir)
+	s.serveWith(r.t, binary, dir)
 	return s
 }
 

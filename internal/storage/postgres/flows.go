@@ -173,7 +173,8 @@ func (l *Ledger) findDueLanes(ctx context.Context, lane notifier.Lane, due *dueL
 	// The positions do not apply if the clock was set back to before $10.
 	const find = `SELECT l.id FROM lane l LEFT JOIN (SELECT ` + positionsSQL + ` WHERE $10 <= ` + sqlNow + `) w ON w.lane = l.id
 		LEFT JOIN LATERAL (SELECT due FROM later WHERE later.lane = l.id
-			AND (later.due, later.nid) >= (coalesce(w.due, '-infinity'), coalesce(w.waiting, ` + zeroIDSQL + `)) ORDER BY later.lane, later.due, later.nid LIMIT 1) r ON true
+			AND (later.due, uuid_send(later.nid)) >= (coalesce(w.due, '-infinity'), uuid_send(coalesce(w.waiting, ` + zeroIDSQL + `)))
+			ORDER BY later.lane, later.due, uuid_send(later.nid) LIMIT 1) r ON true
 		WHERE l.channel = $6 AND l.account = $7 AND split_part(l.priority, '/', 1) = $8 AND (l.id = ANY ($9::bigint[]) OR r.due <= ` + sqlNow + `
 			OR (SELECT true FROM queue q WHERE q.lane = l.id AND q.nid >= coalesce(w.queued, ` + zeroIDSQL + `) AND q.status = 0
 				ORDER BY q.lane, q.nid, q.ordinal LIMIT 1)) ORDER BY l.id`

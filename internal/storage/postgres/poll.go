@@ -89,7 +89,8 @@ const pollSQL = `WITH RECURSIVE t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now)
 		LEFT JOIN LATERAL (SELECT least(due, t.now) AS due, nid FROM queue q
 			WHERE q.lane = l.id AND q.nid >= b.queued AND q.status = 0 AND q.expires_at > t.now ORDER BY q.lane, q.nid, q.ordinal LIMIT 1) h ON true
 		LEFT JOIN LATERAL (SELECT due, nid FROM later
-			WHERE later.lane = l.id AND (later.due, later.nid) >= (b.due, b.waiting) AND later.expires_at > t.now ORDER BY later.due, later.nid LIMIT 1) r ON true
+			WHERE later.lane = l.id AND (later.due, uuid_send(later.nid)) >= (b.due, uuid_send(b.waiting)) AND later.expires_at > t.now
+			ORDER BY later.due, uuid_send(later.nid) LIMIT 1) r ON true
 		LEFT JOIN LATERAL (SELECT min(lease_until) AS until FROM queue q
 			WHERE h.due IS NULL AND r.due IS NULL AND q.lane = l.id AND q.nid >= b.queued AND q.status IN (1, 2)) o ON true) w ON true`
 

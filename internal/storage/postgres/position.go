@@ -17,6 +17,9 @@ type position struct {
 }
 
 // waitingKey orders the rows of later within a lane. It includes the ID because a campaign's rows share one due time.
+//
+// The index later_due holds the ID as uuid_send(nid), which sorts the same. With the column itself, a lookup by ID that
+// was planned while the table was empty could keep scanning that whole index.
 type waitingKey struct {
 	due time.Time
 	id  notifier.ID

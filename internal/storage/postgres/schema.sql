@@ -254,7 +254,7 @@ CREATE TABLE later (
   cancel text NOT NULL,                  -- the reason of a requested cancellation, or ''
   PRIMARY KEY (nid, ordinal)
 ) WITH (autovacuum_vacuum_scale_factor=0.02, autovacuum_vacuum_cost_delay=0);
-CREATE INDEX later_due ON later (lane, due, nid);
+CREATE INDEX later_due ON later (lane, due, uuid_send(nid));
 CREATE INDEX later_expires ON later (expires_at);
 
 -- The secret that encrypts unsubscribe links. Anyone who reads it can forge them.

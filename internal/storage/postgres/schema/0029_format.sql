@@ -190,7 +190,7 @@ CREATE TABLE key_use (
 
 -- Step: indexing the waiting deliveries
 DROP INDEX later_due;
-CREATE INDEX later_due ON later (lane, due, nid);
+CREATE INDEX later_due ON later (lane, due, uuid_send(nid));
 
 -- Step: adding compression dictionaries
 CREATE TABLE dictionary (

@@ -25,17 +25,18 @@ import (
 // queue, and the due time and ID of its first due row in later. An ID is zero if there is no such row.
 //
 // ctid = ANY (ARRAY (…)) evaluates the locking subquery once, regardless of the planner's estimates. A
-// join could run it once per row and lock far more rows than the limit.
+// join could run it once per row and lock far more rows than the limit. IS TRUE keeps the planner from using later_expires,
+// which it prefers for an emptied table, and which reads every waiting row.
 const leaseSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 	s AS MATERIALIZED (SELECT a.lane, a.queued AS low, a.n, head.nid AS head, first.due AS first_due, first.nid AS first, ARRAY (SELECT ctid FROM later
 			WHERE lane = a.lane AND (due, uuid_send(nid)) >= (first.due, uuid_send(first.nid)) AND due <= (SELECT now FROM t)
-				AND due < coalesce(head.due, 'infinity') AND expires_at > (SELECT now FROM t)
+				AND due < coalesce(head.due, 'infinity') AND (expires_at > (SELECT now FROM t)) IS TRUE
 			ORDER BY lane, due, uuid_send(nid) LIMIT a.n FOR UPDATE SKIP LOCKED) AS waiting
 		FROM (SELECT ` + positionsSQL + `, unnest($6::int[]) AS n) a
 		LEFT JOIN LATERAL (SELECT due, nid FROM queue WHERE lane = a.lane AND status = 0 AND nid >= a.queued AND expires_at > (SELECT now FROM t)
 			ORDER BY lane, nid, ordinal LIMIT 1) head ON true
 		LEFT JOIN LATERAL (SELECT due, nid FROM later WHERE lane = a.lane AND (due, uuid_send(nid)) >= (a.due, uuid_send(a.waiting))
-			AND due <= (SELECT now FROM t) AND expires_at > (SELECT now FROM t) ORDER BY lane, due, uuid_send(nid) LIMIT 1) first ON true),
+			AND due <= (SELECT now FROM t) AND (expires_at > (SELECT now FROM t)) IS TRUE ORDER BY lane, due, uuid_send(nid) LIMIT 1) first ON true),
 	l AS (DELETE FROM later WHERE ctid = ANY (ARRAY (SELECT unnest(waiting) FROM s)) RETURNING *),
 	h AS (INSERT INTO queue (lane, nid, ordinal, send_order, status, capped, fence, owner, ended, leased_at, lease_until, due, expires_at, lease_ms, terms,
 			tries, maybe, fails, cancel)

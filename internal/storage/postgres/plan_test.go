@@ -104,6 +104,39 @@ func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 	}
 }
 
+// A drained campaign leaves statistics that describe one due time and no rows. The next campaign gets the plans that are
+// made then, so those must not sort the waiting deliveries.
+func TestPlans_AfterADrainedCampaign(t *testing.T) {
+	t.Parallel()
+	server := servertest.NewPostgres(t, "session_preload_libraries=auto_explain", "autovacuum=off")
+	url := createMigratedDatabase(t, server)
+	scheduled := newIntents("campaign", 1, notifier.OrderSendFirst)
+	scheduled[0].SendAt = time.Now().Add(time.Minute)
+	if _, err := openTestLedger(t, url).Accept(t.Context(), scheduled); err != nil {
+		t.Fatal(err)
+	}
+	for _, statement := range []string{
+		`INSERT INTO later SELECT (jsonb_populate_record(l, jsonb_build_object('nid', gen_random_uuid()))).* FROM later l, generate_series(1, 5000)`,
+		`ANALYZE later`, `DELETE FROM later`, `VACUUM ANALYZE later`,
+	} {
+		execSQL(t, url, statement)
+	}
+	l := openTestLedger(t, url+"&auto_explain.log_min_duration=0")
+	if _, err := l.Lanes(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := l.Lease(t.Context(), busyLane, 10, "me"); err != nil {
+		t.Fatal(err)
+	}
+	log, err := server.Log()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(log, "AS waiting") || !strings.Contains(log, "later_due") || strings.Contains(log, "later_expires") {
+		t.Errorf("want a lease and a poll that read later by its due times:\n%s", log)
+	}
+}
+
 // buffers extracts the pages read from a plan. The first match covers the whole statement.
 var buffers = regexp.MustCompile(`Buffers: shared hit=(\d+)`)
 

@@ -75,7 +75,7 @@ type laneHead struct {
 // pollSQL reads the heads of the given lanes from their positions. It finds other lanes that have rows by skipping through
 // the indexes, between each given lane and the next one in $6. Without lanes, it returns one row with only the time.
 //
-// A pending row of queue is due even if the clock was set back after its acceptance.
+// A pending row of queue is due even if the clock was set back after its acceptance. For IS TRUE, see leaseSQL.
 const pollSQL = `WITH RECURSIVE t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 	b AS (SELECT ` + positionsSQL + `, unnest($6::int[]) AS next
 		UNION ALL SELECT least((SELECT lane FROM queue WHERE lane > b.lane AND lane < b.next ORDER BY lane LIMIT 1),
@@ -89,7 +89,7 @@ const pollSQL = `WITH RECURSIVE t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now)
 		LEFT JOIN LATERAL (SELECT least(due, t.now) AS due, nid FROM queue q
 			WHERE q.lane = l.id AND q.nid >= b.queued AND q.status = 0 AND q.expires_at > t.now ORDER BY q.lane, q.nid, q.ordinal LIMIT 1) h ON true
 		LEFT JOIN LATERAL (SELECT due, nid FROM later
-			WHERE later.lane = l.id AND (later.due, uuid_send(later.nid)) >= (b.due, uuid_send(b.waiting)) AND later.expires_at > t.now
+			WHERE later.lane = l.id AND (later.due, uuid_send(later.nid)) >= (b.due, uuid_send(b.waiting)) AND (later.expires_at > t.now) IS TRUE
 			ORDER BY later.due, uuid_send(later.nid) LIMIT 1) r ON true
 		LEFT JOIN LATERAL (SELECT min(lease_until) AS until FROM queue q
 			WHERE h.due IS NULL AND r.due IS NULL AND q.lane = l.id AND q.nid >= b.queued AND q.status IN (1, 2)) o ON true) w ON true`

@@ -46,10 +46,10 @@ func readsLedgers() []readsLedger {
 	const (
 		fanoutColumns      = `INSERT INTO fanout (tenant, id, key, type, fingerprint, created_at, closes_at) VALUES ('default', '%s', 'campaign', 'receipt', `
 		receiptColumns     = `INSERT INTO evidence (nid, ordinal, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at) `
-		suppressionColumns = `INSERT INTO suppression (id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, at, since) `
+		suppressionColumns = `INSERT INTO suppression (id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, account, at, since) `
 		receipts           = `SELECT nid, 0, 0, provider_id, CASE row_number() OVER (ORDER BY nid) % 50 WHEN 0 THEN 'receipt_rejected' ELSE 'receipt_delivered' END,
 			'sent', '', '250', provider_id, finished_at, finished_at FROM outcome`
-		suppression = `'default', 'subject' || i, 'reader' || i || '@example.org', '', 'email', '', 'unsubscribe', '', 'import', `
+		suppression = `'default', 'subject' || i, 'reader' || i || '@example.org', '', 'email', '', 'unsubscribe', '', 'import', '', `
 	)
 	return []readsLedger{{
 		name: "SQLite", fill: fillSQLite,

@@ -2,12 +2,14 @@ package manual
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -28,7 +30,7 @@ type terminal struct {
 	env   []string
 	start func(*exec.Cmd) error
 	// ports replaces the default addresses. It is nil in a network namespace.
-	ports *strings.Replacer
+	ports addressMap
 	// simulators holds the flags that make the simulator listen on the replaced addresses.
 	simulators string
 	// jobs holds the background commands, oldest first.
@@ -41,6 +43,24 @@ type terminal struct {
 	mayFail bool
 	// systemctl implements the systemctl commands, by their arguments. They never reach the machine's own services.
 	systemctl map[string]func()
+}
+
+// addressMap maps default addresses to those of a test.
+type addressMap map[string]string
+
+var loopbackAddress = regexp.MustCompile(`127\.0\.0\.1:\d+`)
+
+// Replace replaces only whole addresses, because a test server's port can start with a default one: 25251 and 2525.
+func (m addressMap) Replace(text string) string {
+	return loopbackAddress.ReplaceAllStringFunc(text, func(address string) string { return cmp.Or(m[address], address) })
+}
+
+func TestAddressMap(t *testing.T) {
+	t.Parallel()
+	got := addressMap{"127.0.0.1:2525": "127.0.0.1:23299"}.Replace("smtp://127.0.0.1:2525 redis://127.0.0.1:25251")
+	if want := "smtp://127.0.0.1:23299 redis://127.0.0.1:25251"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }
 
 // job is a background command.
@@ -63,11 +83,10 @@ func newTerminal(t *testing.T) *terminal {
 func newHostTerminal(t *testing.T) *terminal {
 	t.Helper()
 	term := makeTerminal(t, servertest.Start)
-	var pairs []string
+	term.ports = addressMap{}
 	other := func(usual string) string {
-		at := testkit.FreeAddress(t)
-		pairs = append(pairs, usual, at)
-		return at
+		term.ports[usual] = testkit.FreeAddress(t)
+		return term.ports[usual]
 	}
 	for _, s := range []struct{ flag, usual string }{
 		{"apns", simulate.DefaultAPNs}, {"fcm", simulate.DefaultFCM}, {"smtp", simulate.DefaultSMTP}, {"http", simulate.DefaultHTTP},
@@ -78,7 +97,6 @@ func newHostTerminal(t *testing.T) *terminal {
 	for _, node := range []string{"127.0.0.1:8081", "127.0.0.1:8082", "127.0.0.1:8083", initial.GRPCAddress} {
 		other(node)
 	}
-	term.ports = strings.NewReplacer(pairs...)
 	return term
 }
 
@@ -137,7 +155,6 @@ func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string
 			continue
 		}
 		if term.ports != nil {
-			// Replace the ports before adding the flags, whose ports may start with a default port.
 			line = strings.Replace(term.ports.Replace(line), "notifier simulate", "notifier simulate"+term.simulators, 1)
 			if line == "notifier dev &" {
 				_, port, _ := strings.Cut(term.ports.Replace(initial.HTTPAddress), ":")

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/notifier/notifier/internal/storage/osfile"
 )
 
 // ErrLocked is returned when another process has the ledger open.
@@ -46,7 +48,7 @@ func lockLedger(path string, create int) (k locks, err error) {
 	}
 	ok := true
 	if lockable {
-		ok, err = flock(k.itself, lockedPast)
+		ok, err = osfile.TryLock(k.itself, lockedPast)
 	}
 	switch {
 	case err != nil:
@@ -89,10 +91,10 @@ func (p *ledgerFile) checkNotMoved() error {
 func (k locks) unlock() error {
 	var errs []error
 	if k.itself != nil {
-		errs = append(errs, funlock(k.itself, lockedPast), k.itself.Close())
+		errs = append(errs, osfile.Unlock(k.itself, lockedPast), k.itself.Close())
 	}
 	if k.beside != nil {
-		errs = append(errs, funlock(k.beside, lockedByte), k.beside.Close())
+		errs = append(errs, osfile.Unlock(k.beside, lockedByte), k.beside.Close())
 	}
 	return errors.Join(errs...)
 }
@@ -109,7 +111,7 @@ func lockSidecar(path string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the lock file of ledger %q: %w", path, err)
 	}
-	ok, err := flock(f, lockedByte)
+	ok, err := osfile.TryLock(f, lockedByte)
 	if err != nil {
 		f.Close()
 		return nil, fmt.Errorf("lock ledger %q: %w", path, err)

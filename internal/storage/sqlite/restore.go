@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/notifier/notifier/internal/storage/osfile"
 )
 
 // RestoreResult describes a successful Restore.
@@ -162,7 +164,7 @@ func (r *replacement) keepOldFiles() error {
 			return err
 		}
 	}
-	if err := syncDir(collected); err != nil {
+	if err := osfile.SyncDir(collected); err != nil {
 		return err
 	}
 	// The names sort by time. If the name is taken, the rename fails and replaces nothing.
@@ -172,7 +174,7 @@ func (r *replacement) keepOldFiles() error {
 		return err
 	}
 	r.result.KeptIn = keptIn
-	return syncDir(dir)
+	return osfile.SyncDir(dir)
 }
 
 func isMissing(path string) bool {
@@ -201,7 +203,7 @@ func (r *replacement) install() error {
 		return err
 	}
 	r.installed = true
-	return syncDir(filepath.Dir(r.path))
+	return osfile.SyncDir(filepath.Dir(r.path))
 }
 
 func (r *replacement) removeSidecars() error {
@@ -210,7 +212,7 @@ func (r *replacement) removeSidecars() error {
 			return err
 		}
 	}
-	return syncDir(filepath.Dir(r.path))
+	return osfile.SyncDir(filepath.Dir(r.path))
 }
 
 // abandon cleans up after a step's error, and returns the error to report.

@@ -26,6 +26,7 @@ import (
 	"modernc.org/sqlite"
 
 	"github.com/notifier/notifier/internal/storage/compression"
+	"github.com/notifier/notifier/internal/storage/osfile"
 )
 
 // ErrClosed is returned by operations that had not started when the ledger was closed.
@@ -179,7 +180,7 @@ func realPath(path string) (string, error) {
 }
 
 func (l *Ledger) openConnections(ctx context.Context, path string, s settings) (*writer, error) {
-	if err := syncDir(filepath.Dir(path)); err != nil {
+	if err := osfile.SyncDir(filepath.Dir(path)); err != nil {
 		return nil, err
 	}
 	c, err := openConn(path, s.vfs)

@@ -1,6 +1,6 @@
 //go:build unix
 
-package sqlite
+package osfile
 
 import (
 	"errors"
@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// flock locks f, or returns false if another process holds the lock. The kernel releases it when the process exits.
-func flock(f *os.File, _ int64) (bool, error) {
+// TryLock locks f, or returns false if another process holds the lock. The kernel releases it when the process exits.
+func TryLock(f *os.File, _ int64) (bool, error) {
 	for {
 		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 		switch {
@@ -24,10 +24,11 @@ func flock(f *os.File, _ int64) (bool, error) {
 	}
 }
 
-func funlock(f *os.File, _ int64) error { return unix.Flock(int(f.Fd()), unix.LOCK_UN) }
+// Unlock releases the lock of TryLock.
+func Unlock(f *os.File, _ int64) error { return unix.Flock(int(f.Fd()), unix.LOCK_UN) }
 
-// syncDir makes a directory's entries durable.
-func syncDir(dir string) error {
+// SyncDir makes a directory's entries durable.
+func SyncDir(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {
 		return err

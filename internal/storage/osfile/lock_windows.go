@@ -1,4 +1,4 @@
-package sqlite
+package osfile
 
 import (
 	"errors"
@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// flock locks f, or returns false if another process holds the lock. Windows releases it when the process exits.
-func flock(f *os.File, at int64) (bool, error) {
+// TryLock locks f, or returns false if another process holds the lock. Windows releases it when the process exits.
+func TryLock(f *os.File, at int64) (bool, error) {
 	const flags = windows.LOCKFILE_EXCLUSIVE_LOCK | windows.LOCKFILE_FAIL_IMMEDIATELY
 	err := windows.LockFileEx(windows.Handle(f.Fd()), flags, 0, 1, 0, overlapped(at))
 	if errors.Is(err, windows.ERROR_LOCK_VIOLATION) {
@@ -17,7 +17,8 @@ func flock(f *os.File, at int64) (bool, error) {
 	return err == nil, err
 }
 
-func funlock(f *os.File, at int64) error {
+// Unlock releases the lock of TryLock.
+func Unlock(f *os.File, at int64) error {
 	return windows.UnlockFileEx(windows.Handle(f.Fd()), 0, 1, 0, overlapped(at))
 }
 
@@ -25,5 +26,5 @@ func overlapped(at int64) *windows.Overlapped {
 	return &windows.Overlapped{Offset: uint32(at), OffsetHigh: uint32(at >> 32)}
 }
 
-// syncDir does nothing, because Windows makes directory entries durable along with the files.
-func syncDir(string) error { return nil }
+// SyncDir does nothing, because Windows makes directory entries durable along with the files.
+func SyncDir(string) error { return nil }

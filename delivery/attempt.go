@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/account/receivers"
 	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/coord"
+	"github.com/notifier/notifier/internal/engine/repair"
 	"github.com/notifier/notifier/internal/engine/risk"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/text/spelling"
@@ -48,9 +49,10 @@ type attempt struct {
 	// and Web Push.
 	visit receivers.Visit
 
-	probe  probeRole
-	permit permitState
-	call   callState
+	probe   probeRole
+	permit  permitState
+	call    callState
+	journal repair.Call
 }
 
 // newAttempt returns the attempt for a lease. leaseStart is when the lease was requested.
@@ -95,7 +97,7 @@ func (at *attempt) run() {
 	// Do not use Run's context: an attempt must finish cleanly during shutdown. Only the
 	// provider call is cancelled if draining times out.
 	ctx := context.Background()
-	switch s := runSteps(ctx, at.stopIfUnreadable, at.applyReplies); {
+	switch s := runSteps(ctx, at.stopIfJournaled, at.stopIfUnreadable, at.applyReplies); {
 	case s != nil:
 		at.end(ctx, s)
 	case l.Order == notifier.OrderClaimFirst:

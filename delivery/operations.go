@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/operations"
 	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/engine/stats"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/job"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
@@ -99,20 +100,30 @@ func (e node) RecordRejection(tenant, apiKey, typ string, err *notifier.Error) {
 	e.stats.RecordRejection(stats.Rejection{Tenant: tenant, APIKey: apiKey, Type: typ, TypeLabel: e.typeLabel(typ), Err: err})
 }
 
-func (e node) CheckResume(ctx context.Context, id string) error {
+func (e node) IsCopyRunning(ctx context.Context) (bool, error) {
 	if e.cfg.RedisMonitor == nil || e.ledger.Shared == nil {
-		return nil
+		return false, nil
 	}
+	return e.monitor.IsCopyRunning(ctx)
+}
+
+func (e node) PrepareResume(ctx context.Context, id string, force bool) error {
 	if paused, err := e.pauses.IsActiveRewind(ctx, id); err != nil || !paused {
 		return err
 	}
-	running, err := e.monitor.IsCopyRunning(ctx)
-	if err != nil || !running {
+	running, err := e.IsCopyRunning(ctx)
+	if err != nil {
 		return err
 	}
-	return &notifier.Error{Code: notifier.CodeStateConflict, Field: "force", Message: "another copy of this ledger is running with the same Redis, " +
-		"and each would skip the messages that the other sends: give the staging copy its own Redis, or stop the old database or its nodes; " +
-		"force the resume only if this ledger is production"}
+	if running && !force {
+		return &notifier.Error{Code: notifier.CodeStateConflict, Field: "force", Message: "another copy of this ledger is running with the same Redis, " +
+			"and each would skip the messages that the other sends: give the staging copy its own Redis, or stop the old database or its nodes; " +
+			"force the resume only if this ledger is production"}
+	}
+	if err := e.repair.PrepareResume(ctx, id, running, force); err != nil {
+		return store.WriteError(err)
+	}
+	return nil
 }
 
 func (e node) Owner() ledger.Owner { return e.owner }

@@ -33,6 +33,9 @@ func (e node) CheckReady() error {
 	return nil
 }
 
+// KeepsChoices implements operations.Node.
+func (e node) KeepsChoices() bool { return !e.health.Writable() && e.repair.KeepsChoices() }
+
 // Problems implements operations.Node.
 func (e node) Problems() (problems []status.Problem) {
 	for _, c := range e.checkComponents() {
@@ -60,9 +63,11 @@ func (e *Engine) checkComponents() []component {
 		{kind: status.RedisConfig, faults: redis.Faults},
 		{kind: status.RedisDataLost, degraded: redis.DataLost},
 		{kind: status.CapsRebuilding, degraded: redis.Rebuilding},
+		{kind: status.LedgerUnavailable, degraded: node{e}.KeepsChoices()},
 		{kind: status.LedgerConfig, faults: e.auditor.Faults()},
 		{kind: status.LedgerFailing, faults: e.health.Failures.Faults()},
 		{kind: status.JobFailing, faults: e.health.Failures.BackgroundFaults()},
+		{kind: status.JournalFailing, faults: e.repair.Faults()},
 		{kind: status.LedgerGrants, faults: e.grants.Faults()},
 		{kind: status.Paused, degraded: len(e.pauses.Active()) > 0},
 		{kind: status.LedgerRewound, degraded: e.pauses.PausedForRewind()},

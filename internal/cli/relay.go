@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier/client/outbox"
 	"github.com/notifier/notifier/internal/relay"
 	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 var (
@@ -31,6 +32,7 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 	maxAge := f.Duration("max-age", relay.DefaultMaxAge, "never forward a record later than this `duration` after its creation or send_at; if you set it, the message also expires then; must be shorter than each type's dedupe_window")
 	listen := f.String("listen", "", "serve /metrics, /healthz and /statusz on this `address`, such as 127.0.0.1:9090")
 	schema := f.Bool("schema", false, "print the SQL that creates the Postgres outbox table, and exit")
+	replay := defineNonEmpty(f, "replay", "after a restore, return the Postgres outbox's rows that were accepted since this `time` to the state pending, and exit")
 	var regions []string
 	defineRepeatable(f, "region", "a home region as `name=URL`; may be repeated", func(s string) error {
 		regions = append(regions, s)
@@ -46,6 +48,9 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 	sourceURL := strings.TrimSpace(cmp.Or(*from, p.getenv(envRelaySource.name)))
 	if sourceURL == "" {
 		return usageErrorf("relay: -source is missing: set it or NOTIFIER_RELAY_SOURCE to a postgres://, nats:// or kafka:// URL")
+	}
+	if *replay != "" {
+		return replayOutbox(ctx, p, sourceURL, *replay)
 	}
 	if *maxAge <= 0 {
 		return usageErrorf("relay: -max-age must be positive, such as 24h")
@@ -83,6 +88,28 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 	log.Info("relay started", "version", cfg.Version, "server", config.Place(cl.base), "max_age", maxAge.String())
 	r.Run(ctx)
 	log.Info("relay stopped")
+	return nil
+}
+
+// replayOutbox implements -replay.
+func replayOutbox(ctx context.Context, p *process, sourceURL, since string) error {
+	from, err := parseTimeOrDate(since, time.Now(), past)
+	if err != nil {
+		return usageErrorf("relay: invalid -replay %q: %v", since, err)
+	}
+	source, err := relay.Open(ctx, sourceURL, slog.New(slog.NewTextHandler(p.stderr, nil)))
+	var rows int64
+	if err == nil {
+		defer source.Close()
+		rows, err = relay.Replay(ctx, source, from)
+	}
+	switch {
+	case errors.Is(err, relay.ErrSourceURL):
+		return usageErrorf("relay: %v", err)
+	case err != nil:
+		return fmt.Errorf("%w; it is safe to run the command again", err)
+	}
+	fmt.Fprintf(p.stdout, "returned %s to pending\n", phrase.Count(int(rows), "row"))
 	return nil
 }
 

@@ -222,21 +222,21 @@ func TestRewound_HoldsSuppressedDeliveries(t *testing.T) {
 }
 
 // Only a ledger_rewound pause is subject to the check for another copy.
-func TestCheckResume(t *testing.T) {
+func TestPrepareResume(t *testing.T) {
 	t.Parallel()
 	for _, cause := range []notifier.PauseCause{notifier.PauseRewound, notifier.PauseOperator} {
 		synctest.Test(t, func(t *testing.T) {
 			s := deliverytest.NewSharedStore()
 			w := deliverytest.NewWorld(t, s.InstallInto, (&deliverytest.MarkedLedger{}).InstallInto) // whose marks all count as another copy's
 			id := w.Pause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: cause}).ID
-			err := w.Engine.CheckResume(t.Context(), id)
+			err := w.Engine.PrepareResume(t.Context(), id, false)
 			problem, ok := errors.AsType[*notifier.Error](err)
 			conflict := ok && problem.Code == notifier.CodeStateConflict
 			if conflict != (cause == notifier.PauseRewound) || !conflict && err != nil {
 				t.Errorf("%s: got %v", cause, err)
 			}
 			w.Resume(id)
-			if err := w.Engine.CheckResume(t.Context(), id); err != nil {
+			if err := w.Engine.PrepareResume(t.Context(), id, false); err != nil {
 				t.Errorf("%s, once it has ended: got %v", cause, err)
 			}
 		})

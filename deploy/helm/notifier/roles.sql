@@ -78,10 +78,10 @@ DO $$
 DECLARE
   parents CONSTANT regclass[] := '{
     account_sender, attempt_end, choice, consent, delivery, dictionary, directory, entity, event,
-    event_feed, event_inbox, evidence, fanout, flow, held_day, idem, key_use, lane, later, link_secret, mark, meta,
-    notification, outcome, pause, policy, queue, receipt, region, retention_cursor,
+    event_feed, event_inbox, evidence, fanout, flow, held_day, idem, journal_state, key_use, lane, later,
+    link_secret, lost_record, mark, meta, notification, outcome, pause, policy, queue, receipt, region, retention_cursor,
     retention_deferred, revoked_session, route, schema_version, suppression, tally, tally_added,
-    terms, type_name, type_rename, unsubscription}';
+    terms, type_name, type_rename, unjournaled, unsubscription}';
   tables CONSTANT regclass[] := parents || ARRAY(SELECT inhrelid::regclass FROM pg_inherits WHERE inhparent = ANY (parents));
   -- These are the SECURITY DEFINER functions. The last two exist only with the event feed.
   functions CONSTANT regprocedure[] := ARRAY[
@@ -150,7 +150,7 @@ GRANT SELECT, INSERT, DELETE ON dictionary TO notifier_node;
 
 -- The queue and pauses. Ended pauses are kept for auditing.
 GRANT SELECT, INSERT, UPDATE, DELETE ON queue, later TO notifier_node;
-GRANT SELECT, INSERT, UPDATE (resumed_at, resumed_by, resume_why, released, declined) ON pause TO notifier_node;
+GRANT SELECT, INSERT, UPDATE (resumed_at, resumed_by, resume_why, released, declined, report, gap_start) ON pause TO notifier_node;
 
 -- Open routes, and entity versions, which are never deleted.
 GRANT SELECT, INSERT, UPDATE (hop, deadline, due, priority, queued_for), DELETE ON route TO notifier_node;
@@ -197,6 +197,12 @@ GRANT SELECT, INSERT, UPDATE (seq) ON unsubscription TO notifier_node;
 
 -- Nodes advance the mark every second to detect lost commits.
 GRANT SELECT, UPDATE ON mark TO notifier_node;
+
+-- The journal, which repairs a restored ledger. UPDATE is needed only to lock the rows of
+-- unjournaled before deleting them.
+GRANT SELECT, UPDATE (name, position, skips, repair) ON journal_state TO notifier_node;
+GRANT SELECT, INSERT, UPDATE (at), DELETE ON unjournaled TO notifier_node;
+GRANT SELECT, INSERT, DELETE ON lost_record TO notifier_node;
 
 -- Daily partitions. Those with unfinished deliveries or live idempotency keys are never
 -- dropped.

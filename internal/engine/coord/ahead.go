@@ -29,7 +29,8 @@ type TimedClaim struct {
 func (c *Client) CallsAhead() bool {
 	_, isRedis := c.claims.(*claims.Redis)
 	resumesAt := c.aheadResumesAt.Load()
-	return isRedis && !c.down.Load() && (resumesAt == nil || !time.Now().Before(*resumesAt))
+	isShared := c.isolation().Pause == ""
+	return isRedis && isShared && !c.down.Load() && (resumesAt == nil || !time.Now().Before(*resumesAt))
 }
 
 // AcquireAhead makes the call of [Claim.Acquire] for the claims that are free.

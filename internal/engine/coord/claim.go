@@ -16,6 +16,9 @@ type Claim struct {
 	client   *Client
 	id       claims.Claim
 	delivery notifier.DeliveryID
+	// sharedKey is id.Key without the isolation.
+	sharedKey string
+	isolation Isolation
 	// route identifies the tombstone shared by all hops of a claim_first route. FindOtherHop sets it.
 	route    claims.Claim
 	validity *atomic.Pointer[clock.Period]
@@ -30,9 +33,10 @@ type Claim struct {
 // NewClaim returns the claim for a leased delivery, without acquiring it. validity points
 // to the period of the attempt's current lease or permit, which limits call timeouts.
 func (c *Client) NewClaim(l *ledger.Leased, owner ledger.Owner, validity *atomic.Pointer[clock.Period]) Claim {
+	isolation, key := c.isolation(), notifier.ClaimKey(l.EffectKey, l.ID, l.RedriveOf)
 	return Claim{
-		client: c, delivery: l.ID, validity: validity,
-		id:       claims.Claim{Key: notifier.ClaimKey(l.EffectKey, l.ID, l.RedriveOf), Fence: l.Fence, Owner: string(owner)},
+		client: c, delivery: l.ID, validity: validity, sharedKey: key, isolation: isolation,
+		id:       claims.Claim{Key: isolation.key(key), Fence: l.Fence, Owner: string(owner)},
 		lifetime: clock.Period{Start: validity.Load().Start, Length: MaxTTL(l.ExpiresAt, l.Terms.Tombstone, l.LeasedAt)},
 	}
 }
@@ -62,7 +66,10 @@ func (c *Claim) acquireOnce(ctx context.Context, ttl time.Duration) (claims.Answ
 	ctx, cancel := c.client.withLeaseTimeout(ctx, decisionTimeout, c.validity)
 	defer cancel()
 	defer c.extendMaxExpiry(ttl)
-	ans, err := c.client.claims.Acquire(ctx, c.id, c.limitTTL(ttl))
+	ans, err := c.findSharedTombstone(ctx)
+	if err == nil && ans.Status != claims.StatusDone {
+		ans, err = c.client.claims.Acquire(ctx, c.id, c.limitTTL(ttl))
+	}
 	c.client.recordResult(err)
 	return ans, err
 }
@@ -142,6 +149,7 @@ func (c *Client) WriteSweptTombstone(ctx context.Context, s *ledger.Swept, owner
 // writeUnknownTombstone writes an "unknown" tombstone. During an outage it only queues the write, to avoid slowing down
 // the sweep. The worker's own claim blocks duplicates in the meantime.
 func (c *Client) writeUnknownTombstone(ctx context.Context, id claims.Claim, ttl time.Duration) {
+	id.Key = c.isolation().key(id.Key)
 	c.pending.add(id, notifier.OutcomeUnknown.String(), ttl)
 	if !c.down.Load() {
 		c.retryWrite(ctx, id)

@@ -60,6 +60,8 @@ const (
 type Client struct {
 	// ApprovedAt returns when an operator last resumed the type of a cap that pauses. Set it before using such a cap.
 	ApprovedAt func(*notifier.Cap) time.Time
+	// Isolation, if set, returns the ledger's current isolation.
+	Isolation func() Isolation
 
 	claims Claims
 	caps   Caps
@@ -88,6 +90,8 @@ type Client struct {
 	rebuilding atomic.Bool
 	// rebuilds is the number of cap rebuilds started so far.
 	rebuilds atomic.Int64
+	// countedIsolation is the Isolation.Pause for which the caps were last complete.
+	countedIsolation atomic.Value
 	// aheadResumesAt is nil until a call ahead has timed out.
 	aheadResumesAt atomic.Pointer[time.Time]
 }
@@ -153,7 +157,7 @@ func (c *Client) recordHealthCheck(err error) {
 
 // countsIncomplete reports whether the store's cap counts may lack some sends.
 func (c *Client) countsIncomplete() bool {
-	return c.monitored && c.down.Load() || c.rebuilding.Load()
+	return c.monitored && c.down.Load() || c.rebuilding.Load() || c.lacksIsolatedCounts()
 }
 
 // isLate reports whether a call timed out. For a best-effort write, that is no sign of an outage, because a busy node

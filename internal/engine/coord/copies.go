@@ -8,8 +8,8 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// All copies of a ledger use the same Redis keys, so that a restored backup finds its tombstones. If two copies run at
-// once, such as production and a staging dump, each skips the messages that the other has sent.
+// All copies of a ledger use the same Redis keys, so that a restored backup finds its tombstones. If two copies are in
+// service at once, such as production and a resumed staging dump, each skips the messages that the other has sent.
 //
 // The mark in Redis therefore doubles as a heartbeat, which costs no further command. The nodes of a ledger in normal
 // service replace it about once a second, even when idle. They stop while their ledger is not writable, was just loaded

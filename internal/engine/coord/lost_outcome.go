@@ -45,7 +45,7 @@ func (c *Claim) FindLostOutcome(ctx context.Context, order notifier.Order, pause
 	}
 	ctx, cancel := c.client.withLeaseTimeout(ctx, timeout, c.validity)
 	defer cancel()
-	ans, err := c.client.claims.Tombstone(ctx, c.id.Key)
+	ans, err := c.client.claims.Tombstone(ctx, c.sharedKey)
 	if err != nil {
 		if isWarningDue(&c.client.failedLookupLoggedAt) {
 			c.client.log.Warn("failed to read the tombstone of a held delivery; will retry", "delivery", c.delivery.String(), "err", err)

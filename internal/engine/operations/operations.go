@@ -67,12 +67,17 @@ type Node interface {
 	// RecordRejection adds a send that an API refused to the metrics, statistics and log. apiKey is the name of the
 	// caller's key. It, tenant and typ are empty if unknown.
 	RecordRejection(tenant, apiKey, typ string, err *notifier.Error)
-	// CheckResume returns a state_conflict error if id is an active ledger_rewound pause, and another copy of the ledger
-	// is running with the same Redis. That check can take three seconds. Resume does not make it.
-	CheckResume(ctx context.Context, id string) error
+	// IsCopyRunning reports whether another copy of a paused ledger is running with the same Redis. It can take three
+	// seconds.
+	IsCopyRunning(ctx context.Context) (bool, error)
+	// PrepareResume must precede Resume. If id is an active ledger_rewound pause, it replays the journal once more. It
+	// returns a state_conflict error if IsCopyRunning is true, unless force is.
+	PrepareResume(ctx context.Context, id string, force bool) error
 
 	// CheckReady returns a *notifier.Error if the engine is draining or cannot accept notifications.
 	CheckReady() error
+	// KeepsChoices reports whether no node has the ledger, and this one can keep recipients' opt-outs in the journal.
+	KeepsChoices() bool
 	// Problems returns the problems of Redis, the ledger, the pauses and the accounts. It makes no query.
 	Problems() []status.Problem
 	// Owner returns the random ID under which this process holds leases. The API shows it as the worker of each attempt.

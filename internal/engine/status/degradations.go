@@ -1,15 +1,22 @@
 package status
 
-// rewoundFix has the runbook's URL, because packages and images lack the manual.
-const rewoundFix = "Before you resume, repeat recent opt-outs, cancellations and requests, and check which messages were sent, as described in " +
-	"https://github.com/notifier/notifier/blob/main/docs/operations/restore.md (from step 2). " +
-	"If a copy of the ledger, such as staging, shares production's Redis, first give the copy its own Redis."
+// These pages are named by their URLs, because packages and images lack the manual.
+const (
+	restorePage = "https://github.com/notifier/notifier/blob/main/docs/operations/restore.md"
+	// LostJournalPage has the manual steps of a restore.
+	LostJournalPage = "https://github.com/notifier/notifier/blob/main/docs/operations/lost-journal.md"
+)
+
+const rewoundFix = "Follow the report of \"notifier pauses\", as described in " + restorePage + " (from step 2). " +
+	"If a copy of the ledger, such as staging, shares production's Redis, give the copy its own Redis before you resume it."
 
 // These kinds are the values of "degraded" in /readyz.
 var (
 	LedgerRewound        = newDegradation("ledger_rewound", Critical, "The ledger lost recent commits, so all claim_first types and earlier send_first messages are paused", rewoundFix)
 	LedgerFailing        = newDegradation("ledger_failing", Critical, "Ledger operations keep failing, so deliveries are delayed or requests fail", "/readyz lists them, and the log has the errors.")
 	LedgerDisk           = newDegradation("ledger_disk", Critical, "The ledger's disk is nearly full", "Free some space or enlarge the disk, until 5% or 1 GB is free. Never delete the ledger's -wal file.")
+	LedgerUnavailable    = newDegradation("ledger_unavailable", Warning, "No node can reach the ledger, so sends fail, and opt-outs wait in the journal", "Restore the ledger. The log has the error.")
+	JournalFailing       = newDegradation("journal", Critical, "The journal cannot be written, so a restore would forget recent sends and opt-outs", "With Redis, reapply the ACL line from deploy/redis.conf. With SQLite, make journal.dir writable. /readyz has the error.")
 	JobFailing           = newDegradation("job_failing", Warning, "A background job, such as retention, keeps failing", "/readyz names it, and the log has the error.")
 	LedgerGrants         = newDegradation("ledger_grants", Critical, "The Postgres role lacks privileges, so unsubscribes, receipts or sends may fail", "Run \"notifier migrate\" with NOTIFIER_OWNER_URL. If you created the database yourself, run deploy/roles.sql as its owner.")
 	RedisDown            = newDegradation("redis", Critical, "Redis is unavailable, and some types are waiting for it", "Restore Redis.")
@@ -41,8 +48,8 @@ func newDegradation(component string, level Level, summary, remedy string) *Kind
 // ListDegradations returns the kinds that docs/reference/alerts.md explains, sorted by component.
 func ListDegradations() []*Kind {
 	return []*Kind{
-		AccountMissing, CapsRebuilding, CertificateExpired, CertificateExpiring, SuppressionSuspended, JobFailing,
-		LedgerConfig, LedgerDisk, LedgerFailing, LedgerGrants, LedgerRewound, LogFailing, Paused,
+		AccountMissing, CapsRebuilding, CertificateExpired, CertificateExpiring, SuppressionSuspended, JobFailing, JournalFailing,
+		LedgerConfig, LedgerDisk, LedgerFailing, LedgerGrants, LedgerRewound, LedgerUnavailable, LogFailing, Paused,
 		RedisDown, RedisConfig, RedisDataLost, RedisRefuses, ReloadFailed, RestartRequired,
 	}
 }

@@ -22,6 +22,13 @@ func WithRetries(ctx context.Context) context.Context {
 	return context.WithValue(context.WithoutCancel(ctx), retryDeadlineKey{}, time.Now().Add(RetryWindow))
 }
 
+type onOutageKey struct{}
+
+// OnOutage returns a context in which Retry calls f each time that the ledger is unavailable, before it waits.
+func OnOutage(ctx context.Context, f func()) context.Context {
+	return context.WithValue(ctx, onOutageKey{}, f)
+}
+
 // Retry repeats an idempotent ledger call while the ledger is unavailable, until the callback's retry window ends.
 // Outside a callback, it makes one call. Repeating a whole callback instead would count its receipts again.
 func Retry(ctx context.Context, call func(context.Context) error) error {
@@ -32,6 +39,9 @@ func Retry(ctx context.Context, call func(context.Context) error) error {
 		cancel()
 		if !IsUnavailable(err) || !time.Now().Before(deadline) {
 			return err
+		}
+		if f, ok := ctx.Value(onOutageKey{}).(func()); ok {
+			f()
 		}
 		time.Sleep(min(delay, time.Until(deadline)))
 	}

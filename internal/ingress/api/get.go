@@ -104,9 +104,9 @@ type readiness struct {
 	Faults []string `json:"faults,omitempty"`
 }
 
-// serveReadyz reports whether the server can accept notifications.
+// serveReadyz reports whether the server should get requests.
 func (h *handler) serveReadyz(w *recorder, r *http.Request) error {
-	if err := h.svc.CheckReady(); err != nil {
+	if err := h.svc.CheckRoutable(); err != nil {
 		return err
 	}
 	degraded, faults := status.FormatReadiness(h.svc.Problems(h.optionalCaller(r)))

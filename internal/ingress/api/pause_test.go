@@ -21,7 +21,7 @@ type fakePauser struct {
 	list    []notifier.Pause
 	err     error
 	by, why string // of the last Resume
-	// conflict is the result of CheckResume.
+	// conflict is the result of PrepareResume.
 	conflict error
 	// ended is the result of PausesEnded, and since is its last argument.
 	ended []notifier.Pause
@@ -43,7 +43,12 @@ func (b *fakePauser) Pause(p notifier.Pause) (notifier.Pause, error) {
 	return p, nil
 }
 
-func (b *fakePauser) CheckResume(context.Context, string) error { return b.conflict }
+func (b *fakePauser) PrepareResume(_ context.Context, _ string, force bool) error {
+	if force {
+		return nil
+	}
+	return b.conflict
+}
 
 func (b *fakePauser) Resume(id, by, why string) (notifier.Pause, error) {
 	b.by, b.why = by, why

@@ -44,6 +44,19 @@ func (svc *Service) CheckReady() error {
 	return err
 }
 
+// CheckRoutable is like CheckReady, for a load balancer. A node without a ledger passes if no other node has one, and it
+// can keep opt-outs in the journal. Mailbox and SMS providers do not repeat those.
+func (svc *Service) CheckRoutable() error {
+	err := svc.CheckReady()
+	if e := asError(err); e == nil || e.Code != notifier.CodeLedgerUnavailable {
+		return err
+	}
+	if status.NewIndex(svc.Health.Problems()).Has(status.LedgerUnavailable, status.Subject{}) {
+		return nil
+	}
+	return err
+}
+
 // HiddenAccount replaces the name of another tenant's account in the subject of a problem.
 const HiddenAccount = "*"
 

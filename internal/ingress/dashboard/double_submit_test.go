@@ -195,7 +195,7 @@ type abortedClick struct {
 	abort func()
 }
 
-func (a abortedClick) CheckResume(ctx context.Context, _ string) error {
+func (a abortedClick) PrepareResume(ctx context.Context, _ string, _ bool) error {
 	a.abort()
 	return ctx.Err()
 }

@@ -225,7 +225,12 @@ func (f *fake) Pause(p notifier.Pause) (notifier.Pause, error) {
 	return p, nil
 }
 
-func (f *fake) CheckResume(context.Context, string) error { return f.resumeErr }
+func (f *fake) PrepareResume(_ context.Context, _ string, force bool) error {
+	if force {
+		return nil
+	}
+	return f.resumeErr
+}
 
 func (f *fake) Resume(id, by, why string) (notifier.Pause, error) {
 	f.record("resume " + id + " by " + by + ": " + why)

@@ -144,6 +144,8 @@ func encodePause(p *notifier.Pause) *notifierv1.Pause {
 		Since:       encodeTime(p.Since),
 		Until:       encodeTime(p.Until),
 		FirstExpiry: encodeTime(p.FirstExpiry),
+		Report:      p.Report,
+		GapStart:    encodeTime(p.GapStart),
 		EndedAt:     encodeTime(p.EndedAt),
 		EndedBy:     p.EndedBy,
 		EndedWhy:    p.EndedWhy,

@@ -134,7 +134,7 @@ func (f *recordingBackend) Pause(p notifier.Pause) (notifier.Pause, error) {
 	return newPopulated[notifier.Pause](), nil
 }
 
-func (f *recordingBackend) CheckResume(_ context.Context, id string) error {
+func (f *recordingBackend) PrepareResume(_ context.Context, id string, force bool) error {
 	f.recordArguments(id)
 	return nil
 }

@@ -113,7 +113,7 @@ func (s *Service) registerHealth(reg prometheus.Registerer) {
 		func() bool { return has(status.LogFailing) })
 	flag("notifier_outbox_up", "0 while this node has an outbox that it cannot forward, otherwise 1.",
 		func() bool { return len(s.outbox.problems()) == 0 })
-	flag("notifier_ready", "1 if this node accepts notifications, 0 while /readyz returns 503.", func() bool {
+	flag("notifier_ready", "1 if this node accepts notifications, otherwise 0.", func() bool {
 		select {
 		case <-s.listeners.draining:
 			return false

@@ -7,7 +7,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -135,8 +134,8 @@ func (o *outbox) findCopy(ctx context.Context) (*status.Kind, error) {
 	case pauses[i].ID == o.clearedPause && time.Since(o.clearedAt) <= copyCheckInterval:
 		return nil, nil
 	}
-	err := o.ops.CheckResume(ctx, pauses[i].ID)
-	if conflict, ok := errors.AsType[*notifier.Error](err); ok && conflict.Code == notifier.CodeStateConflict {
+	running, err := o.ops.IsCopyRunning(ctx)
+	if running {
 		return status.OutboxHeld, nil
 	}
 	if err == nil {

@@ -38,6 +38,9 @@ const acceptExtendedSQL = acceptFacts + `
 		SELECT x.nid, x.ordinal, x.lane, x.send_order, CASE WHEN v.version = e.version THEN 'cancelled' ELSE 'suppressed' END,
 			CASE WHEN v.version = e.version THEN 'caller' ELSE 'stale' END, 0, '', 'cancel', 0, 0, ` + sqlNow + `, false, '', '', '', '', 0
 		FROM versions v JOIN entities e USING (digest) JOIN x USING (idx) WHERE v.cancels),
+	journaled AS (INSERT INTO unjournaled (at, body)
+		SELECT ` + sqlNow + `, json_build_object('versions', json_agg(json_build_object('entity', encode(digest, 'base64'), 'number', version, 'cancels', true)))
+		FROM versions WHERE cancels HAVING count(*) > 0),
 	routes AS (INSERT INTO route (nid, hop, deadline, due, priority)
 		SELECT w.nid, 1, o.deadline, o.deadline, o.priority
 		FROM unnest($40::int[], $41::timestamptz[], $45::text[]) AS o(idx, deadline, priority) JOIN w USING (idx)),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
 )
@@ -26,6 +27,9 @@ func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.
 		var resolved []notifier.DeliveryID
 		for _, n := range all.byID {
 			resolved = append(resolved, n.Plan.Resolve...)
+		}
+		if err := addChange(ctx, tx, now, journal.Resolved(resolved, &r)); err != nil {
+			return err
 		}
 		return recordActions(ctx, tx, resolved, ledger.EvidencePerson, ledger.ResolutionOutcome(r.Sent), now, r.By, r.Why)
 	})

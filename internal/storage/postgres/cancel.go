@@ -12,6 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -84,7 +85,10 @@ func (l *Ledger) cancelDeliveries(ctx context.Context, tx pgx.Tx, now time.Time,
 		}
 		out = append(out, result)
 	}
-	if err := c.flush(ctx, tx); err != nil || by.By == "" && by.Why == "" && !by.Whole {
+	if err := c.flush(ctx, tx); err != nil {
+		return nil, err
+	}
+	if err := addChange(ctx, tx, now, journal.Cancelled(changed, by)); err != nil || by.By == "" && by.Why == "" && !by.Whole {
 		return out, err
 	}
 	return out, recordActions(ctx, tx, changed, ledger.EvidenceCancel, notifier.OutcomeUnknown, now, by.By, by.Why)

@@ -36,7 +36,8 @@ func listInvariants() []invariant {
 			`SELECT count(*) FROM (SELECT nid, ordinal, lane FROM queue q UNION ALL SELECT nid, ordinal, lane FROM later) q JOIN delivery d USING (nid, ordinal) WHERE q.lane <> d.lane`},
 		{"claim_first deliveries called the provider without the required permit", `SELECT count(*) FROM outcome WHERE send_order = 'claim_first'
 			AND (called OR state = 'unknown' AND closed <> 'complete') AND state IN ('sent', 'rejected', 'unknown') AND permit_fence IS DISTINCT FROM fence
-			AND attempt_reason <> 'ledger_rewound'`}, // the permit was among the lost commits
+			AND attempt_reason <> 'ledger_rewound' AND NOT EXISTS (SELECT FROM attempt_end a
+				WHERE (a.nid, a.ordinal, a.fence) = (outcome.nid, outcome.ordinal, outcome.fence) AND a.reason = 'ledger_rewound')`}, // the permit was among the lost commits
 		{"claim_first deliveries have more than one attempt that may have arrived, which violates at-most-once delivery", `SELECT count(*) FROM outcome
 			WHERE send_order = 'claim_first' AND maybe + (called AND outcome IN ` + ledger.MayHaveArrivedSQL + `)::int > 1`},
 		{"queued deliveries have a missing or unexpected send permit, or one issued for a different attempt",

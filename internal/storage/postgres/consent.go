@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -16,10 +17,9 @@ func (l *Ledger) AddConsents(ctx context.Context, all []ledger.Consent) error {
 	if len(all) == 0 {
 		return nil
 	}
-	if _, err := l.hot.Exec(ctx, addConsentsSQL, consentArgs(l.clockArgument(), all)...); err != nil {
+	if err := l.execWithChange(ctx, &journal.Change{Consents: all}, addConsentsSQL, consentArgs(l.clockArgument(), all)...); err != nil {
 		return fmt.Errorf("store consent: %w", err)
 	}
-	l.commits.Add(1)
 	l.recordWrite(writtenRow{consent: ledger.ConsentSubject(all[0].Address), chosenAt: all[0].ChosenAt})
 	return nil
 }

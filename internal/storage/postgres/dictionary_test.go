@@ -25,7 +25,7 @@ func TestDictionary_DeletionDuringAnAccept(t *testing.T) {
 	t.Parallel()
 	d := &steppedDatabase{t: t, url: privateDatabase(t)}
 	l := openTestLedger(t, d.url)
-	d.must(l.Erase(t.Context(), []notifier.ID{sendIntents(t, l, newsletters("first", 1))[0].ID.Notification}))
+	d.must(l.Erase(t.Context(), []notifier.ID{sendIntents(t, l, newsletters("first", 1))[0].ID.Notification}, ""))
 	execSQL(t, d.url, `CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
 		CREATE CONSTRAINT TRIGGER stall AFTER INSERT ON idem INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION stall()`)
 	blocker := connectDirectly(t, d.url)

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/skew"
 )
@@ -51,9 +52,9 @@ func countWithinErasureBytes(ctx context.Context, tx pgx.Tx, nids [][16]byte) (n
 
 // Erase hides the idempotency key and removes the recipient, addresses, content and provider responses of finished
 // notifications, and returns the unfinished ones.
-func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error) {
+func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID, by string) (unfinished []notifier.ID, err error) {
 	for len(ids) > 0 {
-		visited, kept, err := l.eraseBatch(ctx, toNIDs(ids[:min(len(ids), l.erasures.size())]))
+		visited, kept, err := l.eraseBatch(ctx, ids[:min(len(ids), l.erasures.size())], by)
 		l.erasures.record(err)
 		if sqlState(err) == permissionDenied {
 			return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Err: err, Message: "the database role may not erase data: run deploy/roles.sql again, then retry"}
@@ -61,22 +62,29 @@ func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []not
 		if err != nil {
 			return nil, fmt.Errorf("erase notifications: %w", err)
 		}
-		for _, nid := range kept {
-			unfinished = append(unfinished, nid)
-		}
+		unfinished = append(unfinished, kept...)
 		ids = ids[visited:]
 	}
 	return unfinished, nil
 }
 
 // eraseBatch visits as many of the leading notifications as fit in one transaction, and erases the finished ones.
-func (l *Ledger) eraseBatch(ctx context.Context, nids [][16]byte) (visited int, unfinished [][16]byte, err error) {
+func (l *Ledger) eraseBatch(ctx context.Context, ids []notifier.ID, by string) (visited int, unfinished []notifier.ID, err error) {
 	const erase = `SELECT ARRAY(SELECT kept FROM erase_notifications($1, 'infinity', true))`
-	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, _ time.Time) (err error) {
+	nids := toNIDs(ids)
+	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) (err error) {
 		if visited, err = countWithinErasureBytes(ctx, tx, nids); err != nil {
 			return err
 		}
-		return tx.QueryRow(ctx, erase, nids[:visited]).Scan(&unfinished)
+		var kept [][16]byte
+		if err := tx.QueryRow(ctx, erase, nids[:visited]).Scan(&kept); err != nil {
+			return err
+		}
+		unfinished = nil
+		for _, nid := range kept {
+			unfinished = append(unfinished, nid)
+		}
+		return addChange(ctx, tx, now, journal.Erased(ids[:visited], unfinished, by))
 	})
 	return visited, unfinished, err
 }

@@ -44,7 +44,7 @@ func TestErasure_LimitsItsBatches(t *testing.T) {
 			clock.Add(time.Hour)
 			erase := func() (more bool, err error) {
 				if c.forget {
-					_, err = l.Erase(t.Context(), ids)
+					_, err = l.Erase(t.Context(), ids, "")
 					return false, err
 				}
 				return l.ExpireContent(t.Context(), time.Minute)

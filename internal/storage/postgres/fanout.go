@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -29,8 +30,11 @@ func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifie
 	const cancel = `UPDATE fanout SET cancelled_at = $3, cancel_reason = $4, cancelled_by = $5, cancelled_why = $6
 		WHERE tenant = $1 AND id = $2 AND cancelled_at IS NULL`
 	return l.write(ctx, "cancel fan-out", func(tx pgx.Tx, now time.Time) error {
-		_, err := tx.Exec(ctx, cancel, tenant, id, now, by.Reason, sanitizeText(by.By), sanitizeText(by.Why))
-		return err
+		tag, err := tx.Exec(ctx, cancel, tenant, id, now, by.Reason, sanitizeText(by.By), sanitizeText(by.Why))
+		if tag.RowsAffected() == 0 {
+			return err
+		}
+		return addChange(ctx, tx, now, &journal.Change{Fanout: &journal.FanoutRef{Tenant: tenant, ID: id, Reason: by.Reason}})
 	})
 }
 

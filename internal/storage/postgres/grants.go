@@ -25,15 +25,17 @@ const nodeTablesSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('flow', 'SELECT INSERT', 'name seen'),
 		('held_day', 'SELECT', ''),
 		('idem', 'SELECT INSERT DELETE', 'keep_until'),
+		('journal_state', 'SELECT', 'name position skips repair'),
 		('key_use', 'SELECT INSERT', 'used_at'),
 		('lane', 'SELECT INSERT', ''),
 		('later', 'SELECT INSERT UPDATE DELETE', ''),
 		('link_secret', 'SELECT', ''),
+		('lost_record', 'SELECT INSERT DELETE', ''),
 		('mark', 'SELECT UPDATE', ''),
 		('meta', 'SELECT', ''),
 		('notification', 'SELECT INSERT', 'repeats'),
 		('outcome', 'SELECT INSERT', ''),
-		('pause', 'SELECT INSERT', 'resumed_at resumed_by resume_why released declined'),
+		('pause', 'SELECT INSERT', 'resumed_at resumed_by resume_why released declined report gap_start'),
 		('policy', 'SELECT INSERT', ''),
 		('queue', 'SELECT INSERT UPDATE DELETE', ''),
 		('receipt', 'SELECT INSERT DELETE', ''),
@@ -49,6 +51,7 @@ const nodeTablesSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('terms', 'SELECT INSERT', ''),
 		('type_name', 'SELECT INSERT', 'configured estimated'),
 		('type_rename', 'SELECT INSERT DELETE', ''),
+		('unjournaled', 'SELECT INSERT DELETE', 'at'),
 		('unsubscription', 'SELECT INSERT', 'seq'))`
 
 // missingGrantsSQL lists the privileges that deploy/roles.sql grants to notifier_node and the current role lacks.

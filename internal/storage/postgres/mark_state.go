@@ -19,12 +19,15 @@ const (
 	isLoadedSQL = `m.recent[1] < 0 AND ((~m.recent[1]) & 4294967295) <> m.xmin::text::bigint`
 )
 
+// isPausedSQL is true while a ledger_rewound pause is active.
+const isPausedSQL = `EXISTS (SELECT FROM pause p WHERE p.cause = 'ledger_rewound' AND p.resumed_at IS NULL AND NOT p.released)`
+
 // MarkState implements ledger.Marker. It reads all its results from one snapshot.
 func (l *Ledger) MarkState(ctx context.Context, was string) (s ledger.MarkState, err error) {
 	const read = `SELECT EXISTS (SELECT FROM mark m WHERE ` + isLoadedSQL + `),
 		NOT EXISTS (SELECT FROM mark m WHERE ` + knowsMarkSQL + `),
 		EXISTS (SELECT FROM mark m WHERE $3::bigint = ANY (m.recent)),
-		EXISTS (SELECT FROM pause p WHERE p.cause = 'ledger_rewound' AND p.resumed_at IS NULL AND NOT p.released)`
+		` + isPausedSQL
 	old, err := parseMark(was)
 	if err != nil {
 		return s, err

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/journal"
 )
 
 // optOutKeySQL is the expression of the index suppression_opt_out.
@@ -23,8 +24,8 @@ func (l *Ledger) ProviderOptOuts(ctx context.Context, ch notifier.Channel, addre
 // EndProviderOptOut ends a suppression unless a person has taken it over, and reports whether it did.
 func (l *Ledger) EndProviderOptOut(ctx context.Context, id, why string) (ended bool, err error) {
 	// The conditions are opaque to the planner, so that it uses the primary key and not a partial index.
-	const end = `UPDATE suppression SET ended_at = ` + sqlNow + `, ended_by = placed_by, ended_why = $3
-		WHERE id = $2 AND (ended_at IS NULL AND placed_by = 'provider') IS TRUE`
+	const end = `WITH p AS (UPDATE suppression SET ended_at = ` + sqlNow + `, ended_by = placed_by, ended_why = $3
+		WHERE id = $2 AND (ended_at IS NULL AND placed_by = 'provider') IS TRUE RETURNING id), ` + journalSuppressionsSQL + ` SELECT FROM p`
 	tag, err := l.hot.Exec(ctx, end, l.clockArgument(), id, sanitizeText(why))
 	if err != nil {
 		return false, err
@@ -41,9 +42,5 @@ func (l *Ledger) HasChoice(ctx context.Context, digest string) (found bool, err 
 
 // RecordChoice records that a provider's report of an opt-out or opt-in was applied.
 func (l *Ledger) RecordChoice(ctx context.Context, digest string) error {
-	if _, err := l.hot.Exec(ctx, `INSERT INTO choice (digest) VALUES ($1) ON CONFLICT DO NOTHING`, digest); err != nil {
-		return err
-	}
-	l.commits.Add(1)
-	return nil
+	return l.execWithChange(ctx, &journal.Change{Reports: []string{digest}}, `INSERT INTO choice (digest) VALUES ($1) ON CONFLICT DO NOTHING`, digest)
 }

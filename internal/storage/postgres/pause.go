@@ -9,10 +9,12 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.send_order, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why, p.first_expiry, p.declined`
+const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.send_order, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why, p.first_expiry, p.declined,
+	p.report, p.gap_start`
 
 // pauseActiveSQL matches the pauses p that are active at time $1. A pause that releasePaused has marked stays
 // ended, even if the clock is set back.
@@ -43,7 +45,10 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 		}
 		p.ID, p.Since = notifier.PauseID(l.ids.newID(now)), now
 		_, err = tx.Exec(ctx, insert, p.ID, p.Type, p.Channel, p.Account, p.Tenant, p.Order, p.Cause, p.Why, p.By, now, zeroToNull(p.Until), zeroToNull(p.FirstExpiry))
-		return err
+		if err != nil {
+			return err
+		}
+		return addPauseChange(ctx, tx, now, &p)
 	})
 	if err != nil {
 		return notifier.Pause{}, fmt.Errorf("pause: %w", err)
@@ -56,10 +61,11 @@ func readPauses(ctx context.Context, db querier, now time.Time, text string, arg
 	rows, _ := db.Query(ctx, text, args...) // ForEachRow returns the error
 	var p notifier.Pause
 	var since time.Time
-	var until, resumed, expiry pgtype.Timestamptz
+	var until, resumed, expiry, gapStart pgtype.Timestamptz
 	_, err = pgx.ForEachRow(rows, []any{&p.ID, &p.Type, &p.Channel, &p.Account, &p.Tenant, &p.Order, &p.Cause, &p.Why, &p.By, &since, &until,
-		&resumed, &p.EndedBy, &p.EndedWhy, &expiry, &p.Declined}, func() error {
+		&resumed, &p.EndedBy, &p.EndedWhy, &expiry, &p.Declined, &p.Report, &gapStart}, func() error {
 		p.Since, p.Until, p.FirstExpiry = since.UTC(), timeOrZero(until), timeOrZero(expiry)
+		p.GapStart = timeOrZero(gapStart)
 		p.EndedAt = ledger.PauseEnd(p.Until, timeOrZero(resumed), now)
 		out = append(out, p)
 		return nil
@@ -83,8 +89,10 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 			return err
 		}
 		ended = tag.RowsAffected() > 0
-		got, err = readPauses(ctx, tx, now, again, now, sanitizeText(id))
-		return err
+		if got, err = readPauses(ctx, tx, now, again, now, sanitizeText(id)); err != nil || !ended {
+			return err
+		}
+		return addPauseChange(ctx, tx, now, &got[0])
 	})
 	switch {
 	case err != nil:
@@ -150,8 +158,11 @@ func (l *Ledger) listPauses(ctx context.Context, db querier, list string, args .
 func (l *Ledger) DeclinePause(ctx context.Context, id, by, why string) error {
 	const end = `UPDATE pause p SET declined = true, resumed_at = $1, resumed_by = $3, resume_why = $4 WHERE p.id = $2 AND ` + pauseActiveSQL
 	return l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
-		_, err := tx.Exec(ctx, end, now, sanitizeText(id), sanitizeText(by), sanitizeText(why))
-		return err
+		tag, err := tx.Exec(ctx, end, now, sanitizeText(id), sanitizeText(by), sanitizeText(why))
+		if tag.RowsAffected() == 0 {
+			return err
+		}
+		return addChange(ctx, tx, now, &journal.Change{Pauses: []string{id}})
 	})
 }
 

@@ -162,7 +162,7 @@ func (l *Ledger) storePlans(ctx context.Context, tx pgx.Tx, all loaded, now time
 	for id, n := range all.byID {
 		nid := [16]byte(id)
 		for _, lost := range n.Plan.LostSends {
-			c.recordLostAttempt(all.queued[lost])
+			c.recordLostAttempt(all.queued[lost.ID], lost.Attempt)
 		}
 		for _, e := range n.Plan.End {
 			c.endDelivery(all.queued[e.ID], ledger.ClosedCancel, e.State, e.Reason)
@@ -197,11 +197,14 @@ func (l *Ledger) storePlans(ctx context.Context, tx pgx.Tx, all loaded, now time
 	return c.flush(ctx, tx)
 }
 
-// recordLostAttempt adds a route.LostAttempt to a delivery that is about to end.
-func (c *writeBuffer) recordLostAttempt(h *lockedRow) {
+// recordLostAttempt adds the attempt of a route.LostSend to a delivery that is about to end.
+func (c *writeBuffer) recordLostAttempt(h *lockedRow, a ledger.Attempt) {
+	maybe := ledger.MayHaveArrived(a.Outcome)
 	h.fence++
-	h.Maybe++
-	c.recordAttempt(h, ledger.EndedLapsed, route.LostAttempt(), true)
+	if maybe {
+		h.Maybe++
+	}
+	c.recordAttempt(h, ledger.EndedLapsed, a, maybe)
 }
 
 // storeRedrives stores redrives that share a day and an operator. Even those that are due go into the later table,

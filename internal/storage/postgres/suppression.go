@@ -57,7 +57,7 @@ func (l *Ledger) insertSuppression(ctx context.Context, db querier, newID string
 	var row suppressionColumnArrays
 	row.add(newID, &s)
 	for range suppressTries {
-		got, err := readSuppressions(ctx, db, suppressSQL+` RETURNING `+suppressionColumns, row.args(l.clockArgument())...)
+		got, err := readSuppressions(ctx, db, suppressSQL+`SELECT `+suppressionColumns+` FROM p s`, row.args(l.clockArgument())...)
 		if err == nil && len(got) == 0 {
 			got, err = readSuppressions(ctx, db, same, []string{s.Subject()}, s.Channel, s.Type, s.Cause)
 		}
@@ -79,7 +79,7 @@ func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) 
 	}
 	var id, insertedID string
 	var isNew bool
-	rows, _ := l.hot.Query(ctx, suppressSQL+` RETURNING s.id, s.id = ANY ($2)`, p.args(l.clockArgument())...) // ForEachRow returns the error
+	rows, _ := l.hot.Query(ctx, suppressSQL+`SELECT id, id = ANY ($2) FROM p`, p.args(l.clockArgument())...) // ForEachRow returns the error
 	_, err := pgx.ForEachRow(rows, []any{&id, &isNew}, func() error {
 		if isNew {
 			insertedID = id
@@ -198,8 +198,9 @@ func (l *Ledger) markSuppressed(ctx context.Context, leased []ledger.Leased) err
 // *notifier.Error with CodeNotFound.
 func (l *Ledger) Unsuppress(ctx context.Context, tenant, id, by, why string) (notifier.Suppression, bool, error) {
 	const (
-		end = `UPDATE suppression s SET ended_at = ` + sqlNow + `, ended_by = $4, ended_why = $5
-			WHERE s.id = $2 AND s.tenant = $3 AND s.ended_at IS NULL RETURNING ` + suppressionColumns
+		end = `WITH p AS (UPDATE suppression s SET ended_at = ` + sqlNow + `, ended_by = $4, ended_why = $5
+			WHERE s.id = $2 AND s.tenant = $3 AND s.ended_at IS NULL RETURNING s.*),
+			` + journalSuppressionsSQL + ` SELECT ` + suppressionColumns + ` FROM p s`
 		find = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.id = $1 AND s.tenant = $2`
 	)
 	got, err := readSuppressions(ctx, l.hot, end, l.clockArgument(), sanitizeText(id), tenant, sanitizeText(by), sanitizeText(why))

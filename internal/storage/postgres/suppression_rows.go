@@ -17,15 +17,17 @@ const suppressionArraysSQL = `unnest($2::text[], $3::text[], $4::text[], $5::tex
 	$11::text[], $12::text[], $13::text[], $14::text[], $15::text[], $16::uuid[], $17::int[], $18::bool[], $19::bool[], $20::timestamptz[])
 	AS x(` + newSuppressionColumns + `)`
 
-// insertSuppressionsSQL inserts the rows of x, which may contain an address twice. It inserts in key order, so that
+// insertSuppressionsSQL has WITH queries that insert the rows of x, which may contain an address twice. It inserts in key order, so that
 // concurrent statements cannot deadlock.
-const insertSuppressionsSQL = `INSERT INTO suppression AS s (` + newSuppressionColumns + `, at)
+const insertSuppressionsSQL = `p AS (INSERT INTO suppression AS s (` + newSuppressionColumns + `, at)
 	SELECT DISTINCT ON (subject, channel, type, cause)
 		id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, account, sender, list, topic,
 		nid, ordinal, refusal, spares_codes, coalesce(since, ` + sqlNow + `), ` + sqlNow + `
-	FROM x ORDER BY subject, channel, type, cause, x.since DESC` + onSuppressionConflictSQL
+	FROM x ORDER BY subject, channel, type, cause, x.since DESC` + onSuppressionConflictSQL + ` RETURNING s.*),
+	` + journalSuppressionsSQL
 
-const suppressSQL = `WITH x AS (SELECT * FROM ` + suppressionArraysSQL + `) ` + insertSuppressionsSQL
+// suppressSQL needs a query of the stored rows p.
+const suppressSQL = `WITH x AS (SELECT * FROM ` + suppressionArraysSQL + `), ` + insertSuppressionsSQL + ` `
 
 // completeSuppressionsSQL inserts the suppressions of those completions that were not fenced. The first array has the
 // position of each one's completion in the statement's other arrays, from 1.
@@ -34,7 +36,7 @@ const completeSuppressionsSQL = `,
 			$26::text[], $27::text[], $28::text[], $29::text[], $30::text[], $31::text[], $32::uuid[], $33::int[], $34::bool[], $35::bool[], $36::timestamptz[])
 		AS x(place, ` + newSuppressionColumns + `)
 		WHERE (($3::uuid[])[place], ($4::int[])[place], ($5::bigint[])[place]) IN (SELECT nid, ordinal, fence FROM d)),
-	p AS (` + insertSuppressionsSQL + `)`
+	` + insertSuppressionsSQL
 
 type suppressionColumnArrays struct {
 	words                [14][]string

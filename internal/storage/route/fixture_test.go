@@ -214,8 +214,8 @@ func (all deliveries) withoutFreeOrdinals() deliveries {
 func describePlan(p *Plan) string {
 	var writes []string
 	add := func(format string, args ...any) { writes = append(writes, fmt.Sprintf(format, args...)) }
-	for _, id := range p.LostSends {
-		add("add a lost attempt to %d", id.Ordinal)
+	for _, lost := range p.LostSends {
+		add("add a lost attempt to %d", lost.ID.Ordinal)
 	}
 	for _, id := range p.Resolve {
 		add("resolve %d", id.Ordinal)

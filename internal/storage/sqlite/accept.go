@@ -193,7 +193,7 @@ func (w *writer) insertNotification(in *ledger.Intent, n int64, contents []compr
 	}
 	isNewest, err := w.storeEntityVersion(in, s.ID)
 	if err == nil && in.IsCancellation() {
-		err = w.endCancellation(s.ID, isNewest)
+		err = w.endCancellation(in, s.ID, isNewest)
 	}
 	if err != nil {
 		return s, fmt.Errorf("store the entity version: %w", err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
 )
@@ -26,7 +27,7 @@ func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.
 				return err
 			}
 		}
-		return nil
+		return w.addChange(journal.Resolved(n.Plan.Resolve, &r))
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -23,16 +24,21 @@ func (l *Ledger) CancelMany(ctx context.Context, tenant string, ids []notifier.D
 	var out []action.Cancelled
 	err := l.writeAndWait(ctx, func(w *writer) error {
 		out = nil
+		var changed []notifier.DeliveryID
 		for _, id := range ids {
 			c, err := w.cancelDelivery(tenant, id, &by)
 			if err != nil {
 				return fmt.Errorf("cancel %v: %w", id, err)
 			}
-			if c != nil {
-				out = append(out, *c)
+			if c == nil {
+				continue
+			}
+			out = append(out, *c)
+			if c.Ended || c.TooLate || by.Whole {
+				changed = append(changed, id)
 			}
 		}
-		return nil
+		return w.addChange(journal.Cancelled(changed, &by))
 	})
 	if err != nil {
 		return nil, err

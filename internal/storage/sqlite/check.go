@@ -31,7 +31,8 @@ func listInvariants() []invariant {
 		{"redrives did not create exactly one delivery", `SELECT abs((SELECT count(*) FROM evidence WHERE kind = 'redrive') - (SELECT count(*) FROM delivery WHERE d < 0))`},
 		{"claim_first deliveries called the provider without the required permit", `SELECT count(*) FROM outcome WHERE send_order = 'claim_first'
 			AND (called OR state = 'unknown' AND closed <> 'complete') AND state IN ('sent', 'rejected', 'unknown') AND permit_fence IS NOT fence
-			AND attempt_reason <> 'ledger_rewound'`}, // the permit may have been lost in a restore
+			AND attempt_reason <> 'ledger_rewound' AND NOT EXISTS (SELECT 1 FROM attempt a
+				WHERE (a.nid, a.ordinal, a.fence) = (outcome.nid, outcome.ordinal, outcome.fence) AND a.reason = 'ledger_rewound')`}, // the permit may have been lost in a restore
 		{"claim_first deliveries have more than one attempt that may have arrived, which violates at-most-once delivery", `SELECT count(*) FROM outcome
 			WHERE send_order = 'claim_first' AND maybe + (called AND outcome IN ` + ledger.MayHaveArrivedSQL + `) > 1`},
 		{"queued deliveries have a missing or unexpected send permit, or one issued for a different attempt",

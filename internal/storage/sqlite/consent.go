@@ -5,20 +5,28 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // AddConsents stores opt-outs and opt-ins in one commit. It is idempotent.
 func (l *Ledger) AddConsents(ctx context.Context, all []ledger.Consent) error {
-	return l.write(ctx, "store consent", func(w *writer) error {
-		for _, c := range all {
-			c.StoredAt = cmp.Or(c.StoredAt, w.now)
-			w.suppressions.addConsent(c.Address)
-			if err := w.insertConsent(&c); err != nil {
-				return err
-			}
-		}
+	if len(all) == 0 {
 		return nil
+	}
+	return l.write(ctx, "store consent", func(w *writer) error {
+		if err := w.insertConsents(all); err != nil {
+			return err
+		}
+		return w.addChange(&journal.Change{Consents: all})
+	})
+}
+
+func (w *writer) insertConsents(all []ledger.Consent) error {
+	return applyEach(all, func(c ledger.Consent) error {
+		c.StoredAt = cmp.Or(c.StoredAt, w.now)
+		w.suppressions.addConsent(c.Address)
+		return w.insertConsent(&c)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -48,7 +49,10 @@ func (w *writer) supersedes(in *ledger.Intent, current ledger.EntityVersion) (bo
 }
 
 // endCancellation ends the delivery of a cancellation that this commit has queued.
-func (w *writer) endCancellation(id notifier.ID, isNewest bool) error {
+func (w *writer) endCancellation(in *ledger.Intent, id notifier.ID, isNewest bool) error {
+	if err := w.addChange(&journal.Change{Versions: []journal.Version{{Entity: in.Entity[:], Number: in.Version, Cancels: true}}}); err != nil {
+		return err
+	}
 	h, err := w.findQueueRow(notifier.DeliveryID{Notification: id})
 	if h == nil {
 		return errOrMissing(err)

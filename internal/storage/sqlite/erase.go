@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/storage/transfer"
 )
 
@@ -21,12 +22,14 @@ const (
 
 // Erase hides the idempotency key and removes the recipient, addresses, content and provider responses of finished
 // notifications, and returns the unfinished ones.
-func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error) {
+func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID, by string) (unfinished []notifier.ID, err error) {
 	for len(ids) > 0 {
 		var kept, rest []notifier.ID
 		err := l.write(ctx, "erase notifications", func(w *writer) (err error) {
-			kept, rest, err = w.eraseBatch(ids, w.eraseNotification)
-			return err
+			if kept, rest, err = w.eraseBatch(ids, w.eraseNotification); err != nil {
+				return err
+			}
+			return w.addChange(journal.Erased(ids[:len(ids)-len(rest)], kept, by))
 		})
 		if err != nil {
 			return nil, err

@@ -57,7 +57,7 @@ func TestErase_LeavesNoCopiesInTheFiles(t *testing.T) {
 		for _, i := range numbers {
 			batch, erased[strconv.Itoa(i)] = append(batch, ids[i]), true
 		}
-		_, err := l.Erase(t.Context(), batch)
+		_, err := l.Erase(t.Context(), batch, "")
 		requireNoError(t, err)
 		requireNoError(t, l.Scrub(t.Context()))
 		var left []string

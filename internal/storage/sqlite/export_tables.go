@@ -45,8 +45,8 @@ func exportedTables() []exportedTable {
 		{to: "retention_deferred", from: "retention_deferred", rows: `retention_deferred t WHERE t.job = '` + secretsJob + `'`},
 	}
 	// event_feed follows outcome and evidence, so that the triggers in Postgres do not capture their rows again.
-	for name := range strings.FieldsSeq(`account_sender choice consent dictionary entity evidence event event_feed event_inbox fanout key_use lane link_secret pause
-		receipt region revoked_session route suppression tally tally_added type_name type_rename unsubscription`) {
+	for name := range strings.FieldsSeq(`account_sender choice consent dictionary entity evidence event event_feed event_inbox fanout key_use lane link_secret lost_record
+		pause receipt region revoked_session route suppression tally tally_added type_name type_rename unsubscription`) {
 		tables = append(tables, exportedTable{to: name, from: name})
 	}
 	return tables

@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -26,8 +27,10 @@ func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifie
 	const cancel = `UPDATE fanout SET cancelled_at = ?, cancel_reason = ?, cancelled_by = ?, cancelled_why = ?
 		WHERE tenant = ? AND id = ? AND cancelled_at = 0`
 	return l.write(ctx, "cancel fan-out", func(w *writer) error {
-		_, err := w.exec(cancel, toMicros(w.now), string(by.Reason), by.By, by.Why, tenant, id)
-		return err
+		if n, err := w.exec(cancel, toMicros(w.now), string(by.Reason), by.By, by.Why, tenant, id); n == 0 {
+			return err
+		}
+		return w.addChange(&journal.Change{Fanout: &journal.FanoutRef{Tenant: tenant, ID: id, Reason: by.Reason}})
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/journal"
 )
 
 // optOutKeySQL is the expression of the index suppression_opt_out.
@@ -23,8 +24,10 @@ func (l *Ledger) EndProviderOptOut(ctx context.Context, id, why string) (ended b
 	const end = `UPDATE suppression SET ended_at = ?, ended_by = placed_by, ended_why = ? WHERE id = ? AND ended_at = 0 AND placed_by = 'provider'`
 	err = l.writeAndWait(ctx, func(w *writer) error {
 		n, err := w.exec(end, toMicros(w.now), why, id)
-		ended = n > 0
-		return err
+		if ended = n > 0; !ended {
+			return err
+		}
+		return w.addSuppressionChange(id)
 	})
 	return err == nil && ended, err
 }
@@ -38,7 +41,14 @@ func (l *Ledger) HasChoice(ctx context.Context, digest string) (found bool, err 
 // RecordChoice records that a provider's report of an opt-out or opt-in was applied.
 func (l *Ledger) RecordChoice(ctx context.Context, digest string) error {
 	return l.writeAndWait(ctx, func(w *writer) error {
-		_, err := w.exec(`INSERT INTO choice (digest) VALUES (?) ON CONFLICT DO NOTHING`, digest)
-		return err
+		if err := w.insertReport(digest); err != nil {
+			return err
+		}
+		return w.addChange(&journal.Change{Reports: []string{digest}})
 	})
+}
+
+func (w *writer) insertReport(digest string) error {
+	_, err := w.exec(`INSERT INTO choice (digest) VALUES (?) ON CONFLICT DO NOTHING`, digest)
+	return err
 }

@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.send_order, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why, p.first_expiry, p.declined`
+const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.send_order, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why, p.first_expiry, p.declined,
+	p.report, p.gap_start`
 
 // pauseActiveSQL matches the pauses p that are active at a given time. A pause that releasePaused has marked
 // stays ended, even if the clock is set back.
@@ -40,7 +42,10 @@ func (w *writer) insertPause(p notifier.Pause) (notifier.Pause, error) {
 	}
 	p.ID, p.Since, p.Until = notifier.PauseID(w.ids.nextID(w.now)), w.now, fromMicros(until)
 	_, err = w.exec(insert, p.ID, p.Type, channel, p.Account, p.Tenant, order, cause, p.Why, p.By, toMicros(w.now), until, toMicros(p.FirstExpiry))
-	return p, err
+	if err != nil {
+		return p, err
+	}
+	return p, w.addPauseChange(&p)
 }
 
 func scanPause(r row, now time.Time) notifier.Pause {
@@ -48,7 +53,7 @@ func scanPause(r row, now time.Time) notifier.Pause {
 		ID: r.str(0), Type: r.str(1), Channel: notifier.Channel(r.str(2)), Account: r.str(3), Tenant: r.str(4), Order: notifier.Order(r.str(5)),
 		Cause: notifier.PauseCause(r.str(6)), Why: r.str(7), By: r.str(8), Since: r.time(9), Until: r.time(10),
 		EndedAt: ledger.PauseEnd(r.time(10), r.time(11), now), EndedBy: r.str(12), EndedWhy: r.str(13), FirstExpiry: r.time(14),
-		Declined: r.int(15) != 0,
+		Declined: r.int(15) != 0, Report: r.str(16), GapStart: r.time(17),
 	}
 }
 
@@ -79,8 +84,10 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 		case r == nil:
 			return ledger.NoSuch("pause")
 		}
-		p = scanPause(r, w.now)
-		return nil
+		if p = scanPause(r, w.now); !ended {
+			return nil
+		}
+		return w.addPauseChange(&p)
 	})
 	if err != nil {
 		return notifier.Pause{}, false, fmt.Errorf("resume: %w", err)
@@ -160,8 +167,10 @@ func queryPauses(c *conn, now time.Time, list string, args ...any) (out []notifi
 func (l *Ledger) DeclinePause(ctx context.Context, id, by, why string) error {
 	const end = `UPDATE pause AS p SET declined = 1, resumed_at = ?, resumed_by = ?, resume_why = ? WHERE p.id = ? AND ` + pauseActiveSQL
 	return l.writeAndWait(ctx, func(w *writer) error {
-		_, err := w.exec(end, toMicros(w.now), by, why, id, toMicros(w.now))
-		return err
+		if n, err := w.exec(end, toMicros(w.now), by, why, id, toMicros(w.now)); n == 0 {
+			return err
+		}
+		return w.addChange(&journal.Change{Pauses: []string{id}})
 	})
 }
 

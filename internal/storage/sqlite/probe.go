@@ -15,9 +15,7 @@ func (l *Ledger) Probe(ctx context.Context) error {
 		write  = `INSERT INTO probe (n, filler) VALUES ((SELECT coalesce(max(n), 0) + 1 FROM probe), zeroblob(?))`
 		forget = `DELETE FROM probe WHERE n < (SELECT max(n) FROM probe)`
 	)
-	return l.write(ctx, "check that the ledger is writable", func(w *writer) error {
-		changed := w.changed
-		defer func() { w.changed = changed }()
+	return l.writeUncounted(ctx, "check that the ledger is writable", func(w *writer) error {
 		if _, err := w.exec(write, int64(probeBytes)); err != nil {
 			return err
 		}

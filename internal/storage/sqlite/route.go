@@ -189,8 +189,8 @@ func (w *writer) readEvidence(id notifier.ID) (map[uint16][]ledger.EvidenceSumma
 // storePlan writes the planned changes, except resolutions. why is stored with each redrive.
 func (w *writer) storePlan(n *loaded, why string) error {
 	const flag = `UPDATE queue SET cancel = 'gave_up' WHERE nid = ? AND ordinal = ?`
-	for _, id := range n.Plan.LostSends {
-		if err := w.recordLostAttempt(n.queued[id.Ordinal]); err != nil {
+	for _, lost := range n.Plan.LostSends {
+		if err := w.recordLostAttempt(n.queued[lost.ID.Ordinal], lost.Attempt); err != nil {
 			return err
 		}
 	}
@@ -220,15 +220,18 @@ func (w *writer) storePlan(n *loaded, why string) error {
 	return w.storeRoute(n.ID, n.Position)
 }
 
-// recordLostAttempt adds a route.LostAttempt to a delivery that is about to end.
-func (w *writer) recordLostAttempt(h *queueRow) error {
+// recordLostAttempt adds the attempt of a route.LostSend to a delivery that is about to end.
+func (w *writer) recordLostAttempt(h *queueRow, a ledger.Attempt) error {
 	const raiseFence = `UPDATE queue SET fence = ? WHERE nid = ? AND ordinal = ?`
+	maybe := ledger.MayHaveArrived(a.Outcome)
 	h.fence++
-	h.Maybe++
+	if maybe {
+		h.Maybe++
+	}
 	if _, err := w.exec(raiseFence, h.fence, h.id.Notification[:], int64(h.id.Ordinal)); err != nil {
 		return err
 	}
-	return w.recordAttempt(h, ledger.EndedLapsed, route.LostAttempt(), true)
+	return w.recordAttempt(h, ledger.EndedLapsed, a, maybe)
 }
 
 // storeRedrive stores and queues d as a copy of the delivery in row original.

@@ -114,6 +114,11 @@ func Open(ctx context.Context, path string, opts ...Option) (*Ledger, error) {
 // Create creates the ledger at path. If the process runs as root, the files get the same owner as after Restore, so that
 // the server can open them. It is meant for the init and migrate commands.
 func Create(ctx context.Context, path string) error {
+	return Update(ctx, path, func(*Ledger) error { return nil })
+}
+
+// Update is like Create, but also changes the ledger, which may exist.
+func Update(ctx context.Context, path string, change func(*Ledger) error) error {
 	path, err := followLinks(path)
 	if err != nil {
 		return err
@@ -126,7 +131,7 @@ func Create(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(l.Close(), owner.give(path), owner.give(path+".lock"))
+	return errors.Join(change(l), l.Close(), owner.give(path), owner.give(path+".lock"))
 }
 
 // openFile locks and opens the ledger at a path that realPath returned.

@@ -26,16 +26,31 @@ func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier
 // SuppressMany is like calling Suppress for each entry, in one commit.
 func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) error {
 	return l.writeAndWait(ctx, func(w *writer) error {
+		var changedIDs []string
 		for i := range list {
-			if _, err := w.insertSuppression(list[i]); err != nil {
+			saved, changed, err := w.upsertSuppression(list[i])
+			if err != nil {
 				return fmt.Errorf("suppress: %w", err)
 			}
+			if changed {
+				changedIDs = append(changedIDs, saved.ID)
+			}
 		}
-		return nil
+		return w.addSuppressionChange(changedIDs...)
 	})
 }
 
+// insertSuppression is upsertSuppression with its change for the journal.
 func (w *writer) insertSuppression(s notifier.Suppression) (notifier.Suppression, error) {
+	saved, changed, err := w.upsertSuppression(s)
+	if err != nil || !changed {
+		return saved, err
+	}
+	return saved, w.addSuppressionChange(saved.ID)
+}
+
+// upsertSuppression returns the active suppression, and whether it is new or has changed.
+func (w *writer) upsertSuppression(s notifier.Suppression) (active notifier.Suppression, changed bool, err error) {
 	const (
 		same = `SELECT ` + suppressionColumns + ` FROM suppression s
 			WHERE s.subject = ? AND s.channel = ? AND s.type = ? AND s.cause = ? AND s.ended_at = 0`
@@ -53,7 +68,7 @@ func (w *writer) insertSuppression(s notifier.Suppression) (notifier.Suppression
 	s.Address = notifier.Address{Value: s.Address.Value}
 	r, err := w.queryRow(same, subject, channel, s.Type, cause)
 	if err != nil {
-		return s, fmt.Errorf("check for an existing entry: %w", err)
+		return s, false, fmt.Errorf("check for an existing entry: %w", err)
 	}
 	origin := originArgs(&s.Origin)
 	if r == nil {
@@ -61,16 +76,16 @@ func (w *writer) insertSuppression(s notifier.Suppression) (notifier.Suppression
 		w.suppressions.add(s.Tenant, s.Recipient, s.Address.Value)
 		args := []any{s.ID, s.Tenant, subject, s.Address.Value, s.Recipient, channel, s.Type, cause, s.Evidence, s.By, toMicros(s.At), toMicros(s.Since)}
 		_, err := w.exec(insert, append(args, origin...)...)
-		return s, err
+		return s, true, err
 	}
 	first := scanSuppression(r)
 	n, err := w.exec(replace, slices.Concat([]any{s.Evidence, toMicros(s.At)}, origin, []any{toMicros(s.Since), s.By, first.ID})...)
 	if n > 0 {
 		s.ID = first.ID
 		s.Address = first.Address
-		return s, err
+		return s, true, err
 	}
-	return first, err
+	return first, false, err
 }
 
 // originValues has a parameter for each of originColumns, which originArgs supplies.
@@ -145,8 +160,10 @@ func (l *Ledger) Unsuppress(ctx context.Context, tenant, id, by, why string) (s 
 		case r == nil:
 			return ledger.NoSuch("suppression")
 		}
-		s = scanSuppression(r)
-		return nil
+		if s = scanSuppression(r); !ended {
+			return nil
+		}
+		return w.addSuppressionChange(id)
 	})
 	if err != nil {
 		return notifier.Suppression{}, false, fmt.Errorf("end the suppression: %w", err)

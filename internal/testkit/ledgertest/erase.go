@@ -13,7 +13,7 @@ import (
 
 func (w *world) erase(ids ...notifier.ID) []notifier.ID {
 	w.Helper()
-	unfinished, err := w.l.Erase(w.ctx, ids)
+	unfinished, err := w.l.Erase(w.ctx, ids, "")
 	w.noError(err)
 	return unfinished
 }

@@ -199,6 +199,29 @@ CREATE TABLE dictionary (
 );
 CREATE INDEX delivery_dictionary ON delivery (dictionary) WHERE dictionary IS NOT NULL;
 
+-- Step: preparing the journal
+CREATE TABLE journal_state (
+  one      boolean PRIMARY KEY DEFAULT true CHECK (one),
+  name     text NOT NULL DEFAULT '',
+  position bigint NOT NULL DEFAULT 0,
+  skips    text NOT NULL DEFAULT '[]',
+  repair   text NOT NULL DEFAULT '{}'
+);
+INSERT INTO journal_state DEFAULT VALUES;
+CREATE TABLE unjournaled (
+  id   bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+  at   timestamptz NOT NULL,
+  body text NOT NULL
+);
+CREATE TABLE lost_record (
+  key        bigint NOT NULL,
+  body       bytea NOT NULL,
+  keep_until timestamptz NOT NULL,
+  PRIMARY KEY (key, body)
+);
+CREATE INDEX lost_record_keep ON lost_record (keep_until);
+ALTER TABLE pause ADD report text NOT NULL DEFAULT '', ADD gap_start timestamptz;
+
 -- Step: granting privileges on the new tables
 -- Nodes must work before deploy/roles.sql runs again, so the roles that have access to suppressions get what it would grant.
 DO $$
@@ -212,10 +235,14 @@ BEGIN
     WHERE oid = 'suppression'::regclass AND grantee <> relowner AND privilege_type IN ('SELECT', 'INSERT') GROUP BY grantee
   LOOP
     EXECUTE 'GRANT SELECT ON account_sender, consent, tally, type_name, type_rename TO ' || name;
-    EXECUTE 'GRANT SELECT ON key_use TO ' || name;
+    EXECUTE 'GRANT SELECT ON journal_state, key_use, lost_record, unjournaled TO ' || name;
     EXECUTE 'GRANT SELECT (hash) ON dictionary TO ' || name;
     CONTINUE WHEN NOT writes;
     EXECUTE 'GRANT INSERT, UPDATE (used_at) ON key_use TO ' || name;
+    EXECUTE 'GRANT UPDATE (name, position, skips, repair) ON journal_state TO ' || name;
+    EXECUTE 'GRANT INSERT, UPDATE (at), DELETE ON unjournaled TO ' || name;
+    EXECUTE 'GRANT INSERT, DELETE ON lost_record TO ' || name;
+    EXECUTE 'GRANT UPDATE (report, gap_start) ON pause TO ' || name;
     EXECUTE 'GRANT INSERT ON account_sender TO ' || name;
     EXECUTE 'GRANT INSERT, UPDATE (status, chosen_at, stored_at) ON consent TO ' || name;
     EXECUTE 'GRANT SELECT, INSERT, DELETE ON dictionary TO ' || name;

@@ -154,3 +154,26 @@ CREATE TABLE dictionary (
 );
 ALTER TABLE delivery ADD dictionary INTEGER;
 CREATE INDEX delivery_dictionary ON delivery (dictionary) WHERE dictionary IS NOT NULL;
+
+-- Step: preparing the journal
+CREATE TABLE journal_state (
+  one      INTEGER PRIMARY KEY CHECK (one = 1),
+  position INTEGER NOT NULL DEFAULT 0,
+  skips    TEXT NOT NULL DEFAULT '[]',
+  repair   TEXT NOT NULL DEFAULT '{}'
+);
+INSERT INTO journal_state (one) VALUES (1);
+CREATE TABLE unjournaled (
+  id   INTEGER PRIMARY KEY,
+  at   INTEGER NOT NULL,
+  body TEXT NOT NULL
+);
+CREATE TABLE lost_record (
+  key        INTEGER NOT NULL,
+  body       BLOB NOT NULL,
+  keep_until INTEGER NOT NULL
+);
+CREATE INDEX lost_record_key ON lost_record (key);
+CREATE INDEX lost_record_keep ON lost_record (keep_until);
+ALTER TABLE pause ADD report TEXT NOT NULL DEFAULT '';
+ALTER TABLE pause ADD gap_start INTEGER NOT NULL DEFAULT 0;

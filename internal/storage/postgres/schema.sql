@@ -215,6 +215,17 @@ CREATE TABLE idem (
   PRIMARY KEY (tenant, key)
 );
 
+-- The ledger's position in its journal, which repairs it after a restore. See journal.State.
+CREATE TABLE journal_state (
+  one boolean NOT NULL DEFAULT true,     -- limits the table to one row
+  name text NOT NULL DEFAULT ''::text,   -- '' unless the ledger was resumed by force beside another copy
+  position bigint NOT NULL DEFAULT 0,    -- the ledger has every commit that was journaled up to here
+  skips text NOT NULL DEFAULT '[]'::text, -- the choices that the next replay omits, as JSON
+  repair text NOT NULL DEFAULT '{}'::text, -- the result of the latest replay, as JSON
+  PRIMARY KEY (one),
+  CHECK (one)
+);
+
 -- The hour in which each API key was last used.
 CREATE TABLE key_use (
   digest text NOT NULL,                  -- see calls.Key.Digest
@@ -264,6 +275,15 @@ CREATE TABLE link_secret (
   PRIMARY KEY (one),
   CHECK (one)
 );
+
+-- The journal's records of deliveries that a restore has lost. They stop a request that is submitted again.
+CREATE TABLE lost_record (
+  key bigint NOT NULL,                   -- a digest of the tenant and the idempotency key
+  body bytea NOT NULL,                   -- an encoded journal.Record
+  keep_until timestamptz NOT NULL,
+  PRIMARY KEY (key, body)
+);
+CREATE INDEX lost_record_keep ON lost_record (keep_until);
 
 -- A counter that Redis also stores, to detect a ledger that was restored or lost commits.
 CREATE TABLE mark (
@@ -354,6 +374,8 @@ CREATE TABLE pause (
   resume_why text NOT NULL DEFAULT ''::text,
   first_expiry timestamptz,              -- for a cap's pause, when the first delivery that it held expires
   declined boolean NOT NULL DEFAULT false, -- whether a cap's pause ended without approving its deliveries
+  report text NOT NULL DEFAULT ''::text, -- for a restore's pause, what the journal has repaired
+  gap_start timestamptz,                 -- for a restore's pause, the start of the lost period
   PRIMARY KEY (id)
 );
 CREATE INDEX pause_approved ON pause (tenant, type, resumed_at) WHERE cause = 'cap'::text AND NOT declined;
@@ -547,6 +569,14 @@ CREATE TABLE type_rename (
   former text NOT NULL,
   declared boolean NOT NULL,             -- false if the type only appeared when the former name disappeared
   PRIMARY KEY (type, former)
+);
+
+-- Choices, such as opt-outs and cancellations, from their commit until the journal has them.
+CREATE TABLE unjournaled (
+  id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+  at timestamptz NOT NULL,
+  body text NOT NULL,                    -- a journal.Change, as JSON
+  PRIMARY KEY (id)
 );
 
 -- Unsubscribes for the event feed, stored in the same commit as their suppression.

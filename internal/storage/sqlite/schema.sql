@@ -196,6 +196,14 @@ CREATE TABLE idem (
   PRIMARY KEY (tenant, key)
 ) WITHOUT ROWID;
 
+-- The ledger's position in its journal, which repairs it after a restore. See journal.State.
+CREATE TABLE journal_state (
+  one INTEGER PRIMARY KEY CHECK (one = 1), -- limits the table to one row
+  position INTEGER NOT NULL DEFAULT 0,   -- the ledger has every commit that was journaled up to here
+  skips TEXT NOT NULL DEFAULT '[]',      -- the choices that the next replay omits, as JSON
+  repair TEXT NOT NULL DEFAULT '{}'      -- the result of the latest replay, as JSON
+);
+
 -- The hour in which each API key was last used.
 CREATE TABLE key_use (
   digest TEXT PRIMARY KEY,               -- see calls.Key.Digest
@@ -216,6 +224,15 @@ CREATE TABLE link_secret (
   one INTEGER PRIMARY KEY CHECK (one = 1), -- limits the table to one row
   secret BLOB NOT NULL
 );
+
+-- The journal's records of deliveries that a restore has lost. They stop a request that is submitted again.
+CREATE TABLE lost_record (
+  key INTEGER NOT NULL,                  -- a digest of the tenant and the idempotency key
+  body BLOB NOT NULL,                    -- an encoded journal.Record
+  keep_until INTEGER NOT NULL
+);
+CREATE INDEX lost_record_keep ON lost_record (keep_until);
+CREATE INDEX lost_record_key ON lost_record (key);
 
 -- The ledger's identity.
 CREATE TABLE meta (
@@ -294,7 +311,9 @@ CREATE TABLE pause (
   resumed_by TEXT NOT NULL DEFAULT '',
   resume_why TEXT NOT NULL DEFAULT '',
   first_expiry INTEGER NOT NULL DEFAULT 0, -- for a cap's pause, when the first delivery that it held expires
-  declined INTEGER NOT NULL DEFAULT 0    -- whether a cap's pause ended without approving its deliveries
+  declined INTEGER NOT NULL DEFAULT 0,   -- whether a cap's pause ended without approving its deliveries
+  report TEXT NOT NULL DEFAULT '',       -- for a restore's pause, what the journal has repaired
+  gap_start INTEGER NOT NULL DEFAULT 0   -- for a restore's pause, the start of the lost period
 ) WITHOUT ROWID;
 CREATE INDEX pause_approved ON pause (tenant, type, resumed_at) WHERE cause = 'cap' AND NOT declined;
 CREATE INDEX pause_open ON pause (released);
@@ -462,6 +481,13 @@ CREATE TABLE type_rename (
   declared INTEGER NOT NULL,             -- false if the type only appeared when the former name disappeared
   PRIMARY KEY (type, former)
 ) WITHOUT ROWID;
+
+-- Choices, such as opt-outs and cancellations, from their commit until the journal has them.
+CREATE TABLE unjournaled (
+  id INTEGER PRIMARY KEY,
+  at INTEGER NOT NULL,
+  body TEXT NOT NULL                     -- a journal.Change, as JSON
+);
 
 -- Unsubscribes for the event feed, stored in the same commit as their suppression.
 CREATE TABLE unsubscription (

@@ -44,6 +44,8 @@ type fileState struct {
 	Start, Last, Beat, Mark Position
 	// LastSend and LastChoice are the newest entries at the last heartbeat. They reveal a truncated or deleted file.
 	LastSend, LastChoice Position
+	// EarlierSends and EarlierChoices are the sizes of the files before those entries' files, and reveal a loss among them.
+	EarlierSends, EarlierChoices int64
 }
 
 // NewFiles returns the journal in dir. isCrowded applies IsCrowded to its disk. The caller must close the journal.
@@ -95,7 +97,10 @@ func (f *Files) openDirectory() (_ *openFiles, err error) {
 	if o.unstored, err = openUnstored(filepath.Join(f.dir, string(PartUnstored))); err != nil {
 		return nil, err
 	}
-	return o, o.readState()
+	if err := o.readState(); err != nil {
+		return nil, err
+	}
+	return o, nil
 }
 
 // readState loads o.state, and corrects it from the other files.
@@ -117,10 +122,10 @@ func (o *openFiles) readState() error {
 	if s.Start == 0 {
 		s.Start = s.Last // the state is lost, so nothing shows which files are missing
 	}
-	if o.sends.last < s.LastSend {
+	if o.sends.last < s.LastSend || o.sends.sizeBefore(s.LastSend) < s.EarlierSends {
 		s.Start = max(s.Start, s.LastSend)
 	}
-	if o.choices.last < s.LastChoice {
+	if o.choices.last < s.LastChoice || o.choices.sizeBefore(s.LastChoice) < s.EarlierChoices {
 		s.Start = max(s.Start, s.LastChoice)
 	}
 	return nil
@@ -273,7 +278,12 @@ func (f *Files) Beat(_ context.Context, mark Position) (previous, now Position, 
 		s.Beat = now
 		s.Mark = max(s.Mark, mark)
 		s.LastSend, s.LastChoice = lastSend, lastChoice
-		return errors.Join(o.trim(f.budget.Limit(f.maxSize, o.size(), crowded)), o.writeState())
+		// After a crash during the trimming, the removed files must not count as lost.
+		s.EarlierSends, s.EarlierChoices = 0, 0
+		err := o.trim(f.budget.Limit(f.maxSize, o.size(), crowded))
+		s.EarlierSends = o.sends.sizeBefore(lastSend)
+		s.EarlierChoices = o.choices.sizeBefore(lastChoice)
+		return errors.Join(err, o.writeState())
 	})
 }
 

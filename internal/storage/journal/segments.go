@@ -88,6 +88,14 @@ func (s *segments) size() (total int64) {
 	return total
 }
 
+// sizeBefore returns the size of the files before the one that has the entry at p. Those files no longer change.
+func (s *segments) sizeBefore(p Position) (total int64) {
+	for i := 1; i < len(s.all) && s.all[i].first <= p; i++ {
+		total += s.all[i-1].size
+	}
+	return total
+}
+
 // append writes an entry without a sync. started is true if it created a file.
 func (s *segments) append(at Position, data []byte, maxSize int64) (started bool, err error) {
 	if s.active != nil {

@@ -173,6 +173,8 @@ func Check(ctx context.Context, client redis.UniversalClient) error {
 	if _, err := l.run.Run(ctx, redisscript.Command("hgetall"), l.keys[:1]); err != nil {
 		return fmt.Errorf("%w: %w", journal.ErrUnreachable, err)
 	}
+	// A check that fails before its heartbeat sets no expiry.
+	defer func() { _, _ = l.run.Run(ctx, redisscript.Command("del"), l.keys) }()
 	if _, err := l.Head(ctx); err != nil {
 		return err
 	}

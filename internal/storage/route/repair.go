@@ -1,6 +1,7 @@
 package route
 
 import (
+	"bytes"
 	"slices"
 	"time"
 
@@ -38,6 +39,7 @@ type Evidence struct {
 // earlier notifications with the same idempotency key, and may include a permit only if it has no result. Repair is
 // idempotent. An erasure only ends the deliveries.
 func (n *Notification) Repair(records []journal.Record, now time.Time) {
+	records = slices.SortedFunc(slices.Values(records), compareRecords)
 	i := slices.IndexFunc(records, func(r journal.Record) bool { return r.Kind == journal.Erasure })
 	var erasure *journal.Record
 	if i >= 0 {
@@ -55,6 +57,14 @@ func (n *Notification) Repair(records []journal.Record, now time.Time) {
 	}
 	calledHop = max(calledHop, n.stopOtherHops(records, now))
 	n.repairRoute(calledHop, now)
+}
+
+// compareRecords orders records by time and then by content, so that their order in the journal does not matter.
+func compareRecords(a, b journal.Record) int {
+	if order := a.At.Compare(b.At); order != 0 {
+		return order
+	}
+	return bytes.Compare(a.Append(nil), b.Append(nil))
 }
 
 // history holds the records that decide about one delivery.
@@ -80,7 +90,11 @@ func (n *Notification) historyOf(d *Delivery, records []journal.Record) (best hi
 			continue
 		}
 		if r.Kind == journal.Cancel {
-			cancel = r
+			// A later cancellation keeps the first one's reason, but can extend it to the whole notification.
+			if cancel == nil {
+				cancel = new(*r)
+			}
+			cancel.Whole = cancel.Whole || r.Whole
 		}
 		if h.rank() > best.rank() {
 			best = h
@@ -112,14 +126,24 @@ func collectHistory(id notifier.DeliveryID, records []journal.Record) (h history
 func (n *Notification) concerns(d *Delivery, r *journal.Record, h *history) bool {
 	if reach.IsRedrive(&d.View) {
 		// A redrive has its own claim key. One that was requested after the record is stopped only as a duplicate.
-		return r.Redrive && r.ID.Ordinal == d.ID.Ordinal && (!d.SendAt.After(r.At) || h.mayHaveArrived())
+		requested := d.SendAt.Truncate(time.Millisecond) // the precision of r.At
+		return r.Redrive && r.ID.Ordinal == d.ID.Ordinal && (!requested.After(r.At) || h.mayHaveArrived())
 	}
 	if !r.Redrive {
 		return true
 	}
 	// The original would repeat a lost redrive.
 	isStored := r.ID.Notification == n.ID && int(r.ID.Ordinal) < len(n.Deliveries)
-	return !isStored && r.Kind != journal.Cancel && d.isUnfinished() && h.mayHaveArrived()
+	return !isStored && r.Kind != journal.Cancel && h.mayHaveArrived() && d.canStandFor(h)
+}
+
+// canStandFor reports whether d can take the outcome of a lost redrive, or already has it. Otherwise, a second repair
+// would add the original's own bounce or resolution to that outcome.
+func (d *Delivery) canStandFor(redrive *history) bool {
+	if d.View.State == notifier.StateUnknown {
+		return redrive.rank() == rankUnknown
+	}
+	return d.isUnfinished() || d.View.Arrived()
 }
 
 // These rank what is known about a message, from the least likely arrival.

@@ -133,6 +133,7 @@ func (p *databasePool) release(t *testing.T, c *pgx.Conn) {
 		DELETE FROM retention_deferred; UPDATE retention_cursor SET nid = DEFAULT;
 		DELETE FROM region; DELETE FROM idem; DELETE FROM notification; DELETE FROM delivery; DELETE FROM later; DELETE FROM outcome; DELETE FROM attempt_end;
 		DELETE FROM event; DELETE FROM event_inbox; DELETE FROM event_feed; DELETE FROM unsubscription; DELETE FROM choice;
+		DELETE FROM unjournaled; DELETE FROM lost_record; UPDATE journal_state SET name = DEFAULT, position = DEFAULT, skips = DEFAULT, repair = DEFAULT;
 		DELETE FROM consent; DELETE FROM dictionary; DELETE FROM key_use; DELETE FROM type_name; DELETE FROM type_rename; DELETE FROM account_sender;
 		DELETE FROM evidence; DELETE FROM receipt; DELETE FROM directory; DELETE FROM tally; DELETE FROM tally_added; DELETE FROM revoked_session; DELETE FROM pause; DELETE FROM suppression; UPDATE mark SET n = 0, recent = '{}'`
 	if t.Failed() {

@@ -115,6 +115,9 @@ func Run(t *testing.T, open Open) {
 		{"transcripts", transcriptRows},
 		{"changes", changeRows},
 		{"region", regionRows},
+		{"journal changes", unjournaledRows},
+		{"journal merges", mergeRows},
+		{"journal repairs", repairRows()},
 		{"property", propertyRows},
 	} {
 		t.Run(group.name, func(t *testing.T) {

@@ -1,7 +1,8 @@
 #!/bin/sh
 # Replaces the SQLite ledger of the release "notifier" with a backup, in kubectl's current context
 # and namespace. The replaced ledger stays on the volume, under a name that the server recognizes
-# as that of "notifier restore". See docs/operations/kubernetes.md.
+# as that of "notifier restore". notifier.journal stays in place, to repair the backup.
+# See docs/operations/kubernetes.md.
 set -eu
 
 [ $# -eq 1 ] || { echo "usage: $0 BACKUP" >&2; exit 2; }

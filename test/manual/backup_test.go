@@ -15,11 +15,16 @@ import (
 
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/e2e"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 const (
-	backupPage  = "operations/backup.md"
-	restorePage = "operations/restore.md"
+	backupPage      = "operations/backup.md"
+	restorePage     = "operations/restore.md"
+	lostJournalPage = "operations/lost-journal.md"
+
+	catPhone = "+12025550101"
+	danPhone = "+12025550102"
 )
 
 // restoreDrill takes an installation through the loss and the restore of its ledger.
@@ -108,10 +113,8 @@ func (r runbook) resumeAfterRestore() {
 	r.follow(restorePage, "resume")
 }
 
-// runAround sends messages before and after backUp, and then calls loseAndRestore, which must start a node on the backup.
-// It follows the page's steps to resume, and checks that everyone got each of their messages once.
-func (d restoreDrill) runAround(backUp, loseAndRestore func()) {
-	const catPhone, danPhone = "+12025550101", "+12025550102"
+// sendAround sends messages and unsubscribes before and after backUp. It leaves the node running, and SMS paused.
+func (d restoreDrill) sendAround(backUp func()) {
 	d.startNode()
 	d.send("news", "first", "ann", "")
 	d.awaitSent("")
@@ -127,16 +130,71 @@ func (d restoreDrill) runAround(backUp, loseAndRestore func()) {
 	d.resumeChannel("email")
 	d.awaitSent("-channel email")
 	d.unsubscribe("bob")
+}
+
+// wantEachMessageOnce sends a last mailing after the resume, and checks the provider's log. lateNames are the recipients
+// that the caller added to those of sendAround.
+func (d restoreDrill) wantEachMessageOnce(lateNames ...string) {
+	d.t.Helper()
+	for _, name := range []string{"ann", "bob", "eve"} {
+		d.send("news", "third", name, "")
+	}
+	d.awaitSent("")
+	want := map[string]int{catPhone: 1}
+	for _, name := range append(lateNames, "ann", "bob", "cat", "dan", "eve") {
+		want[name+"@example.com"] = 1
+	}
+	got, _ := d.providerLog()
+	if diff := cmp.Diff(want, got); diff != "" {
+		d.t.Errorf("messages in the provider's log (-want +got):\n%s", diff)
+	}
+}
+
+// awaitReport waits until the pause's report exists, and checks it against a regular expression.
+func (d restoreDrill) awaitReport(pattern string) {
+	d.t.Helper()
+	testkit.Eventually(d.t, "the pause has a report", func() bool { return strings.Contains(d.run("notifier pauses"), "The journal") })
+	if got := d.run("notifier pauses"); !regexp.MustCompile(pattern).MatchString(got) {
+		d.t.Fatalf("got the pauses %q, want a match for %q", got, pattern)
+	}
+}
+
+// runWithJournal follows the restore page after loseAndRestore, which must start a node on the backup.
+// Of the gap's two requests, Fay's was sent, and Gus's was not.
+func (d restoreDrill) runWithJournal(backUp, loseAndRestore func()) {
+	d.sendAround(backUp)
+	d.send("news", "gap", "fay", "")
+	d.awaitSent("-channel email")
+	d.run("notifier pause -type alert -why backlog")
+	d.send("alert", "gap", "gus", "")
+	d.stopNode()
+	loseAndRestore()
+
+	d.awaitReport("[45] sends, [12] opt-out") // the replay can start just before the backup
+	d.follow(restorePage, "report")
+	d.send("news", "gap", "fay", "")
+	d.send("alert", "gap", "gus", "")
+	d.resumeAfterRestore()
+	// The journal has repeated the resume of email, and the pause of the type.
+	d.resumeChannel("sms")
+	d.run("notifier resume $(notifier pauses | grep 'type alert' | cut -d' ' -f1)")
+	d.wantEachMessageOnce("fay", "gus")
+}
+
+// runWithoutJournal follows the manual steps after loseAndRestore, which must delete the journal and start a node on the backup.
+func (d restoreDrill) runWithoutJournal(backUp, loseAndRestore func()) {
+	d.sendAround(backUp)
 	d.stopNode()
 	serverLog := d.node().log()
 	loseAndRestore()
+	d.awaitReport(lostJournalPage)
 	d.resumeChannel("email")
 	d.resumeChannel("sms")
 
 	_, addresses := d.providerLog()
-	settle := d.findPastedBlock(restorePage, "-settle").text
+	settle := d.findPastedBlock(lostJournalPage, "-settle").text
 	d.paste(strings.Replace(settle, " -settle", "", 1)).wantFailure("", "already arrived: 3\n\n3 violations")
-	d.follow(restorePage, "held", "settle")
+	d.follow(lostJournalPage, "held", "settle")
 	d.wantOutput(settle, "already arrived: 0\n\n0 violations")
 	d.wantOutput("curl -s http://127.0.0.1:8080/metrics | grep 'type=\"alert\"'", `reason="gave_up",state="suppressed",type="alert"} 1`)
 
@@ -149,20 +207,79 @@ func (d restoreDrill) runAround(backUp, loseAndRestore func()) {
 	d.run("notifier suppress -address " + addresses[sinceBackup] + " -channel email -type news -cause unsubscribe")
 
 	d.resumeAfterRestore()
-	for _, name := range []string{"ann", "bob", "eve"} {
-		d.send("news", "third", name, "")
-	}
-	d.awaitSent("")
+	d.wantEachMessageOnce()
 	d.wantOutput(settle, "\n0 violations")
+}
+
+func TestRestorePage_RepairsFromJournal(t *testing.T) {
+	e2e.RequireFullRun(t)
+	t.Parallel()
+	t.Run("sqlite", func(t *testing.T) {
+		t.Parallel()
+		d := newRestoreDrill(t)
+		d.runWithJournal(func() { d.run("notifier backup copy.db") }, func() {
+			d.run("rm notifier.db*")
+			d.follow(restorePage, "sqlite")
+			d.startNode()
+		})
+	})
+	t.Run("postgres", func(t *testing.T) {
+		t.Parallel()
+		d, lost, _ := newPostgresDrill(t)
+		d.runWithJournal(func() { d.follow(backupPage, "backup") }, func() {
+			e2e.ExecSQL(t, lost.URL(), "ALTER DATABASE notifier RENAME TO before_restore")
+			d.follow(restorePage, "restore")
+			d.startNode()
+		})
+	})
+}
+
+// Both of the gap's rows return to the ledger, and only the unsent one is sent.
+func TestRestorePage_ReplaysOutbox(t *testing.T) {
+	e2e.RequireFullRun(t)
+	t.Parallel()
+	d := newRestoreDrill(t)
+	database := servertest.NewPostgres(t)
+	d.export("PGHOST", d.dir)
+	d.export("DATABASE_URL", database.URL())
+	d.run(`notifier relay -schema | psql "$DATABASE_URL"`)
+	d.run(`echo "outbox: {source: '$DATABASE_URL'}" >>notifier.yaml`)
+	awaitForwarded := func() {
+		testkit.Eventually(t, "the rows are accepted", func() bool {
+			return d.query(database, "SELECT count(*) FROM notifier_outbox WHERE state <> 'accepted'") == "0"
+		})
+	}
+	insert := func(name string) {
+		e2e.ExecSQL(t, database.URL(), fmt.Sprintf(`INSERT INTO notifier_outbox (message)
+			VALUES ('{"key": "%s", "type": "news", "recipient": "%[1]s", "to": {"email": "%[1]s@example.com"}}')`, name))
+		awaitForwarded()
+	}
+	d.startNode()
+	d.run("notifier backup copy.db")
+	insert("ann")
+	d.awaitSent("")
+	d.run("notifier pause -channel email -why backlog")
+	insert("bob")
+	d.stopNode()
+
+	d.follow(restorePage, "sqlite")
+	d.startNode()
+	d.awaitReport("1 send")
+	d.export("GAP_START", regexp.MustCompile(`The ledger ends at (\S+)\.`).FindStringSubmatch(d.run("notifier pauses"))[1])
+	d.follow(restorePage, "replay")
+	awaitForwarded()
+	d.resumeAfterRestore()
+	d.resumeChannel("email")
+	d.awaitSent("")
+	d.wantOutput("notifier status -key ann", "sent")
 	got, _ := d.providerLog()
-	want := map[string]int{"ann@example.com": 1, "bob@example.com": 1, "cat@example.com": 1, catPhone: 1, "dan@example.com": 1, "eve@example.com": 1}
-	if diff := cmp.Diff(want, got); diff != "" {
-		d.t.Errorf("messages in the provider's log (-want +got):\n%s", diff)
+	if diff := cmp.Diff(map[string]int{"ann@example.com": 1, "bob@example.com": 1}, got); diff != "" {
+		t.Errorf("messages in the provider's log (-want +got):\n%s", diff)
 	}
 }
 
 // TestBackupPage_LostLedger follows the page through a good backup, failed backups, the loss of the ledger, failed
-// restores, a good restore and the resume.
+// restores, a good restore without the journal, and the resume.
 func TestBackupPage_LostLedger(t *testing.T) {
 	e2e.RequireFullRun(t)
 	t.Parallel()
@@ -184,8 +301,8 @@ func testLostSQLiteLedger(t *testing.T) {
 		d.run("mv original.yaml notifier.yaml && cp backups/*.db copy.db")
 		restore.wantFailure("", "stop the server")
 	}
-	d.runAround(backUp, func() {
-		d.run("rm notifier.db* copy.db")
+	d.runWithoutJournal(backUp, func() {
+		d.run("rm -r notifier.db* notifier.journal copy.db")
 		nightly.wantFailure("", "no such file")
 		restore.wantFailure("", "no such file")
 		d.run("touch copy.db")
@@ -210,11 +327,11 @@ func testLostPostgresLedger(t *testing.T) {
 		nightly.wantSuccess("")
 		restore.wantFailure("", "already has a ledger")
 	}
-	d.runAround(backUp, func() {
+	d.runWithoutJournal(backUp, func() {
 		const listChecksums = "cksum backups/*"
 		checksums := d.run(listChecksums)
 		e2e.ExecSQL(t, lost.URL(), "ALTER DATABASE notifier RENAME TO before_restore")
-		e2e.RequireNoError(t, redis.Flush()) // its tombstones would prevent the duplicates
+		e2e.RequireNoError(t, redis.Flush()) // its journal and tombstones would prevent the duplicates
 		nightly.wantFailure("", "does not exist")
 		d.wantOutput(listChecksums, checksums)
 
@@ -232,7 +349,7 @@ func testLostPostgresLedger(t *testing.T) {
 }
 
 // A restore holds the scheduled emails, so the one that was cancelled after the backup can be cancelled again.
-func TestRestorePage_RepeatsCancellation(t *testing.T) {
+func TestLostJournalPage_RepeatsCancellation(t *testing.T) {
 	t.Parallel()
 	r := newRunbook(t)
 	r.startNode()
@@ -245,7 +362,7 @@ func TestRestorePage_RepeatsCancellation(t *testing.T) {
 	r.run("notifier cancel -key ann")
 	r.stopNode()
 
-	r.run("mv ledger.dump copy.db")
+	r.run("mv ledger.dump copy.db && rm -r notifier.journal")
 	r.follow(restorePage, "sqlite")
 	r.startNode()
 	testkit.Eventually(t, "Ann's email is due and held", func() bool {

@@ -125,7 +125,8 @@ func TestPages_EveryBlockIsRun(t *testing.T) {
 		"suppressions.md":     {"undo-invalid"},
 		"upgrade.md":          {"migrate"},
 		"backup.md":           {"base-backup", "litestream"},
-		"restore.md":          {"sqlite", "restore", "recover", "finish-recovery", "promote", "start", "gap", "held", "resume", "settle"},
+		"restore.md":          {"sqlite", "restore", "recover", "finish-recovery", "promote", "start", "report", "replay", "resume"},
+		"lost-journal.md":     {"gap", "held", "settle"},
 		// .github/test-image.sh runs these with Docker.
 		"install.md": {
 			"image-init", "image-serve", "image-migrate", "image-backup", "image-restore", "image-upgrade",
@@ -334,7 +335,7 @@ func TestPages_OperatorsNeedNoScripts(t *testing.T) {
 	script := regexp.MustCompile(`\b(sed|grep|awk)\b|<<`)
 	for _, page := range []string{
 		"guides/going-live.md", "guides/move-to-postgres.md", "operations/nodes.md", backupPage, restorePage, "operations/upgrade.md",
-		"operations/privacy.md", "reference/authentication.md",
+		lostJournalPage, "operations/privacy.md", "reference/authentication.md",
 	} {
 		for section := range strings.SplitSeq(e2e.ReadManualPage(t, page), "\n## ") {
 			if found := script.FindString(section); found != "" && !strings.HasPrefix(section, "Point-in-time recovery") {

@@ -49,7 +49,7 @@ func (d restoreDrill) archiveWAL(server *servertest.Postgres) {
 func (d restoreDrill) wantGapStart(earliest, latest time.Time) {
 	d.t.Helper()
 	d.export("PGTZ", "Asia/Tokyo")
-	got, err := time.Parse(time.DateTime, d.run(markedCommands(d.t, e2e.RepoPath("docs", restorePage), "gap")[0]))
+	got, err := time.Parse(time.DateTime, d.run(markedCommands(d.t, e2e.RepoPath("docs", lostJournalPage), "gap")[0]))
 	e2e.RequireNoError(d.t, err)
 	if got.Before(earliest) || got.After(latest) {
 		d.t.Errorf("the gap starts at %v, want a time from %v to %v", got, earliest, latest)
@@ -66,12 +66,12 @@ func testPointInTimeRecovery(t *testing.T) {
 	backedUp := time.Now()
 
 	var target time.Time
-	d.runAround(func() { target = time.Now() }, func() {
+	d.runWithoutJournal(func() { target = time.Now() }, func() {
 		lastFile := d.query(postgres, "SELECT pg_walfile_name(pg_switch_wal())")
 		testkit.Eventually(t, "the WAL is archived", func() bool {
 			return d.query(postgres, "SELECT last_archived_wal FROM pg_stat_archiver") >= lastFile
 		})
-		e2e.RequireNoError(t, redis.Flush()) // its tombstones would prevent the duplicates
+		e2e.RequireNoError(t, redis.Flush()) // its journal and tombstones would prevent the duplicates
 
 		d.export("PGDATA", "recovered")
 		d.export("TARGET_TIME", target.Format("2006-01-02 15:04:05.000000-07:00"))
@@ -109,7 +109,7 @@ func testFailoverToLaggingStandby(t *testing.T) {
 		e2e.RequireNoError(t, standby.Kill())
 		disconnected = time.Now()
 	}
-	d.runAround(stopReplication, func() {
+	d.runWithoutJournal(stopReplication, func() {
 		e2e.RequireNoError(t, primary.Kill())
 		e2e.RequireNoError(t, redis.Flush())
 		e2e.RequireNoError(t, standby.Restart())

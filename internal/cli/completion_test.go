@@ -39,7 +39,7 @@ func TestCompletion_Bash(t *testing.T) {
 	for name, tc := range map[string]struct{ words, want []string }{
 		"commands":                {[]string{""}, commandNames()},
 		"a command":               {[]string{"pau"}, []string{"pause", "pauses"}},
-		"flags":                   {[]string{"serve", ""}, []string{"-config", "-migrate", "-restored", "-restored-token", "-supervised"}},
+		"flags":                   {[]string{"serve", ""}, []string{"-config", "-migrate", "-restored", "-restored-token", "-skip", "-supervised"}},
 		"a flag":                  {[]string{"bench", "-p"}, []string{"-pending", "-profiles", "-provider-log"}},
 		"a flag with two dashes":  {[]string{"bench", "--or"}, []string{"--order"}},
 		"values":                  {[]string{"bench", "-order", ""}, bench.OrderNames()},

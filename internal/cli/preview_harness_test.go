@@ -141,7 +141,7 @@ func (s *previewServer) waitUntilIdle() {
 }
 
 // backgroundTables change without a request, or some time after one.
-var backgroundTables = []string{"directory", "event", "event_feed", "event_inbox", "lane", "meta", "probe", "retention_cursor", "tally", "tally_added"}
+var backgroundTables = []string{"directory", "event", "event_feed", "event_inbox", "journal_state", "lane", "meta", "probe", "retention_cursor", "tally", "tally_added"}
 
 // takeSnapshot returns the content of each table, and the number of messages that the provider has received.
 func (s *previewServer) takeSnapshot() map[string]string {

@@ -170,26 +170,24 @@ func (a *arena) awaitNotificationFinished(id string) notifier.Notification {
 func (a *arena) restartDeadNodes() {
 	a.t.Helper()
 	for _, s := range a.Nodes {
-		select {
-		case <-s.Exited:
+		if hasExited(s) {
 			s.Start()
-		default:
 		}
 	}
 }
 
 func (a *arena) awaitNodeDeath() {
 	a.t.Helper()
-	testkit.Eventually(a.t, "a node dies", func() bool {
-		return slices.ContainsFunc(a.Nodes, func(s *e2e.Server) bool {
-			select {
-			case <-s.Exited:
-				return true
-			default:
-				return false
-			}
-		})
-	})
+	testkit.Eventually(a.t, "a node dies", func() bool { return slices.ContainsFunc(a.Nodes, hasExited) })
+}
+
+func hasExited(s *e2e.Server) bool {
+	select {
+	case <-s.Exited:
+		return true
+	default:
+		return false
+	}
 }
 
 // resumeNode continues a suspended node and waits until it is ready. It then restarts the node gracefully, so

@@ -14,6 +14,8 @@
 //     The fixture is a powerTrace.
 //   - nodes: nodes cooperate through restarts, restores and store outages. "make chaos" runs most
 //     of them at full scale.
+//   - journal: a restored ledger is repaired from its journal, or does without a damaged one. The
+//     fixture is a journalSite.
 //   - outage: a backlog builds up during a provider outage and drains, without delaying a healthy
 //     account. The fixture is an outageWorld, and the target is "make outages".
 //   - prove: the guarantees hold under random faults and operator actions. The fixture is a proof,

@@ -91,7 +91,7 @@ func TestServe_RestoredKeepsClaimFirstPaused(t *testing.T) {
 	neighbour.Start()
 
 	pauses := e2e.CLIFor(t, neighbour).MustRun("pauses")
-	if strings.Count(pauses, "\n") != 1 || !strings.Contains(pauses, "-restored") {
+	if len(activePauses(t, neighbour)) != 1 || !strings.Contains(pauses, "-restored") {
 		t.Fatalf("the pauses in force are %q, want one that -restored placed", pauses)
 	}
 	send := func(key, typ string, n int) string {

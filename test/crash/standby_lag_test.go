@@ -39,7 +39,7 @@ func TestStandby_LateResume(t *testing.T) {
 			s.wantCopies("mailing, during the pause", mailing, 1)
 			s.wantCopies("new message, during the pause", unsent, 0)
 
-			s.expireTombstones()
+			expireTombstones(t, s.redis)
 			for _, p := range s.c.ListPauses(t) {
 				s.c.ResumePause(t, p.ID)
 			}
@@ -112,20 +112,20 @@ func (s *laggingSite) sendWhileStandbyLags() []e2e.Message {
 	mailing := s.scheduleMailing(0, notifier.OrderClaimFirst, notifier.OrderSendFirst)
 	s.c.EachNode(func(node *e2e.Server) { node.Stop() })
 	e2e.ExecSQL(s.t, s.primary.URL(), `DELETE FROM pause`)
-	s.awaitReplication()
+	awaitReplication(s.t, s.primary)
 	_ = s.standby.Kill()
 
 	s.c.EachNode(func(node *e2e.Server) { node.Start() })
 	s.c.AwaitAllFinished()
-	testkit.Eventually(s.t, "every send has a tombstone", func() bool { return len(s.listTombstones()) == len(mailing) })
+	testkit.Eventually(s.t, "every send has a tombstone", func() bool { return len(listTombstones(s.t, s.redis)) == len(mailing) })
 	return mailing
 }
 
 // awaitReplication waits until the standby has all of the primary's commits.
-func (s *laggingSite) awaitReplication() {
-	s.t.Helper()
+func awaitReplication(t *testing.T, primary *servertest.Postgres) {
+	t.Helper()
 	const caughtUp = `SELECT count(*) FROM pg_stat_replication WHERE flush_lsn >= pg_current_wal_flush_lsn()`
-	testkit.Eventually(s.t, "the standby has caught up", func() bool { return e2e.QueryNumber(s.t, s.primary.URL(), caughtUp) == 1 })
+	testkit.Eventually(t, "the standby has caught up", func() bool { return e2e.QueryNumber(t, primary.URL(), caughtUp) == 1 })
 }
 
 func (s *laggingSite) promoteStandby() {
@@ -145,15 +145,15 @@ func (s *laggingSite) awaitHeldOrFinished() {
 }
 
 // listTombstones returns the Redis keys of all tombstones. claims/entry.lua defines their format.
-func (s *laggingSite) listTombstones() (keys []string) {
-	s.t.Helper()
-	all, err := s.redis.Client().Keys(s.t.Context(), "*").Result()
+func listTombstones(t *testing.T, redis *servertest.Redis) (keys []string) {
+	t.Helper()
+	all, err := redis.Client().Keys(t.Context(), "*").Result()
 	if err != nil {
-		s.t.Fatal(err)
+		t.Fatal(err)
 	}
 	format := regexp.MustCompile(`^d\d+ \w+ \d+:`)
 	for _, key := range all {
-		if format.MatchString(s.redis.Client().Get(s.t.Context(), key).Val()) {
+		if format.MatchString(redis.Client().Get(t.Context(), key).Val()) {
 			keys = append(keys, key)
 		}
 	}
@@ -161,11 +161,11 @@ func (s *laggingSite) listTombstones() (keys []string) {
 }
 
 // expireTombstones expires all tombstones now. A short tombstone period could end too early on a slow machine.
-func (s *laggingSite) expireTombstones() {
-	s.t.Helper()
-	for _, key := range s.listTombstones() {
-		if err := s.redis.Client().PExpire(s.t.Context(), key, 0).Err(); err != nil {
-			s.t.Fatal(err)
+func expireTombstones(t *testing.T, servers ...*servertest.Redis) {
+	t.Helper()
+	for _, redis := range servers {
+		for _, key := range listTombstones(t, redis) {
+			e2e.RequireNoError(t, redis.Client().PExpire(t.Context(), key, 0).Err())
 		}
 	}
 }

@@ -130,7 +130,6 @@ var sharedComments = map[string]string{
 	"retention_cursor.nid":     "the last notification that was visited",
 	"retention_deferred":       "Notifications that were still in use when retention visited them. They are visited again one retention period after since. The table also schedules the erasure of short-lived secrets: see internal/storage/ledger/secrets.go.",
 	"journal_state":            "The ledger's position in its journal, which repairs it after a restore. See journal.State.",
-	"journal_state.name":       "'' unless the ledger was resumed by force beside another copy",
 	"journal_state.position":   "the ledger has every commit that was journaled up to here",
 	"journal_state.skips":      "the choices that the next replay omits, as JSON",
 	"journal_state.repair":     "the result of the latest replay, as JSON",
@@ -170,6 +169,7 @@ var sharedComments = map[string]string{
 // ledgerComments describes what only one ledger has.
 var ledgerComments = map[string]map[string]string{
 	"postgres": {
+		"journal_state.name":           "'' unless the ledger was resumed by force beside another copy",
 		"*.lease_ms":                   "the duration of a lease",
 		"attempt_end":                  attemptComment,
 		"attempt_end.ended":            attemptEnded,

@@ -23,6 +23,8 @@ var movedTo = map[string]string{"attempt": "attempt_end", "queue": "queue later"
 // notMovedByName explains each SQLite table or column that a move skips or renames.
 var notMovedByName = map[string]string{
 	"directory":        "skipped: the sweep rebuilds the search index",
+	"journal_state":    "skipped: the moved ledger has a new journal",
+	"unjournaled":      "skipped: the moved ledger has a new journal",
 	"meta":             "skipped: the moved ledger has a new ID",
 	"probe":            "skipped: only the health check writes it",
 	"retention_cursor": "skipped: retention starts again from the oldest notification",

@@ -102,7 +102,7 @@ func wantKnownLabels(t *testing.T, reg *prometheus.Registry) {
 		"hop":       {"api", "claim", "receipt"},
 		"cause":     append(toStrings(notifier.AllPauseCauses()), "reply_lost", "lease_lapsed", "ledger_rewound", "operator"),
 		"assertion": {"hidden_resend", "permit_twice", "call_without_permit", "late_first_byte", "claim_conflict", "unasked_answer"},
-		"part": {"redis", "redis_refuses", "redis_config", "ledger_config", "ledger_failing", "job_failing", "ledger_grants", "redis_data_lost", "caps_rebuilding", "paused", "ledger_rewound",
+		"part": {"redis", "redis_refuses", "redis_config", "ledger_config", "ledger_failing", "job_failing", "ledger_grants", "ledger_unavailable", "journal", "redis_data_lost", "caps_rebuilding", "paused", "ledger_rewound",
 			"account:apns.shop"},
 	}
 	families, err := reg.Gather()

@@ -66,9 +66,9 @@ func (c *Claim) acquireOnce(ctx context.Context, ttl time.Duration) (claims.Answ
 	ctx, cancel := c.client.withLeaseTimeout(ctx, decisionTimeout, c.validity)
 	defer cancel()
 	defer c.extendMaxExpiry(ttl)
-	ans, err := c.findSharedTombstone(ctx)
-	if err == nil && ans.Status != claims.StatusDone {
-		ans, err = c.client.claims.Acquire(ctx, c.id, c.limitTTL(ttl))
+	ans, err := c.client.claims.Acquire(ctx, c.id, c.limitTTL(ttl))
+	if err == nil && c.isolation.Pause != "" {
+		ans, err = c.preferSharedTombstone(ctx, ans)
 	}
 	c.client.recordResult(err)
 	return ans, err

@@ -41,12 +41,13 @@ func (c *Client) lacksIsolatedCounts() bool {
 	return counted != c.isolation().Pause
 }
 
-// findSharedTombstone returns the original's tombstone for an isolated claim, and otherwise the zero Answer.
-func (c *Claim) findSharedTombstone(ctx context.Context) (claims.Answer, error) {
-	if c.isolation.Pause == "" {
-		return claims.Answer{}, nil
+// preferSharedTombstone returns the original's tombstone for an isolated claim, if there is one, and otherwise own.
+func (c *Claim) preferSharedTombstone(ctx context.Context, own claims.Answer) (claims.Answer, error) {
+	shared, err := c.client.claims.Tombstone(ctx, c.sharedKey)
+	if err != nil || shared.Status == claims.StatusDone {
+		return shared, err
 	}
-	return c.client.claims.Tombstone(ctx, c.sharedKey)
+	return own, nil
 }
 
 // rebuildIfIsolationChanged extends the next rebuild if the ledger's isolation has begun or ended. The rebuild waits for

@@ -71,7 +71,7 @@ func TestLogReplies_SkipsEmail(t *testing.T) {
 	var log strings.Builder
 	s := &Receipts{log: slog.New(slog.NewTextHandler(&log, nil))}
 	unsubscribe := notifier.Receipt{Channel: notifier.ChannelEmail, ProviderID: "m1", OptOut: true}
-	s.logUnstoredReplies([]notifier.Receipt{unsubscribe})
+	s.logUnstoredReplies([]choice{{Receipt: unsubscribe}})
 	s.logReply(&unsubscribe)
 	if log.Len() > 0 {
 		t.Errorf("got the log %q, want none", &log)

@@ -17,7 +17,7 @@ import (
 func TestLedgerRewound_Remedy(t *testing.T) {
 	t.Parallel()
 	fix := LedgerRewound.Remedy
-	for _, want := range []string{"opt-outs, cancellations and requests", "its own Redis", "docs/operations/restore.md (from step 2)"} {
+	for _, want := range []string{`report of "notifier pauses"`, "its own Redis", "docs/operations/restore.md (from step 2)"} {
 		if !strings.Contains(fix, want) {
 			t.Errorf("got %q, want it to contain %q", fix, want)
 		}
@@ -26,8 +26,8 @@ func TestLedgerRewound_Remedy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(string(runbook), "## 2. Find the gap") {
-		t.Error(`step 2 of the runbook is no longer "Find the gap"`)
+	if !strings.Contains(string(runbook), "## 2. Read the report") {
+		t.Error(`step 2 of the runbook is no longer "Read the report"`)
 	}
 }
 

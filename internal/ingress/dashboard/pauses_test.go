@@ -165,12 +165,11 @@ func TestOverview_PauseIsNeitherCollapsedNorTheHeadline(t *testing.T) {
 	}
 }
 
-func TestPauses_AdviceAfterRestore(t *testing.T) {
+func TestPauses_ReportAfterRestore(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	f.pauses = []notifier.Pause{{ID: "pau_1", Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, Since: time.Now()}}
-	signInToFake(t, f, calls.Key{}).get(t, "/pauses").wantText(t, http.StatusOK,
-		"Before you resume, repeat recent opt-outs, cancellations and requests, and check which messages were sent.")
+	f.pauses = []notifier.Pause{{ID: "pau_1", Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, Since: time.Now(), Report: "The journal is <missing>."}}
+	signInToFake(t, f, calls.Key{}).get(t, "/pauses").wantText(t, http.StatusOK, "The journal is <missing>.")
 }
 
 // The form offers to force a resume only after a conflict.

@@ -50,7 +50,7 @@ func (e *embeddedLedger) must(err error) {
 
 func (e *embeddedLedger) open() (*stores, error) {
 	e.log.Reset()
-	return openStores(e.t.Context(), &config.Settings{LedgerFile: e.configured}, slog.New(slog.NewTextHandler(&e.log, nil)))
+	return openStores(e.t.Context(), &config.Settings{File: new(config.File), LedgerFile: e.configured}, slog.New(slog.NewTextHandler(&e.log, nil)))
 }
 
 func (e *embeddedLedger) start() {

@@ -308,6 +308,7 @@ const undoLaterMigrations = undoFormat + `DROP INDEX pause_approved; ALTER TABLE
 
 // undoFormat reverts 0024_format.sql.
 const undoFormat = `
+	DROP TABLE journal_state; DROP TABLE unjournaled; DROP TABLE lost_record; ALTER TABLE pause DROP report; ALTER TABLE pause DROP gap_start;
 	DROP INDEX outcome_late; DROP INDEX evidence_late; DROP TABLE key_use;
 	ALTER TABLE attempt RENAME ordinal TO ch; ALTER TABLE event RENAME ordinal TO ch; ALTER TABLE event_inbox RENAME ordinal TO ch;
 	ALTER TABLE evidence RENAME ordinal TO ch; ALTER TABLE outcome RENAME ordinal TO ch; ALTER TABLE queue RENAME ordinal TO ch;

@@ -211,7 +211,7 @@ func TestLog_Files(t *testing.T) {
 func TestLog_Redis(t *testing.T) {
 	t.Parallel()
 	client := connectAsNode(t, servertest.NewRedis(t))
-	runLogCases(t, func(*testing.T) journal.Store { return New(client, rand.Text(), testMaxSize) })
+	runLogCases(t, func(*testing.T) journal.Store { return newStore(client, rand.Text(), testMaxSize) })
 }
 
 func TestLog_RedisCluster(t *testing.T) {
@@ -220,5 +220,5 @@ func TestLog_RedisCluster(t *testing.T) {
 	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{cluster.Nodes()[0].Addr()}})
 	t.Cleanup(func() { _ = client.Close() })
 	noError(t, Check(t.Context(), client))
-	runLogCases(t, func(*testing.T) journal.Store { return New(client, rand.Text(), testMaxSize) })
+	runLogCases(t, func(*testing.T) journal.Store { return newStore(client, rand.Text(), testMaxSize) })
 }

@@ -40,13 +40,14 @@ var (
 // readPage is the number of entries that Read requests at a time.
 const readPage = 200
 
-// New returns the journals of a ledger. If maxSize is zero, the limit follows the server's memory.
-func New(client redis.UniversalClient, ledgerID string, maxSize int64) journal.Store {
+// New returns the journals of a ledger. If maxSize is zero, the limit follows the server's memory. claims is the
+// runner of the claims, whose pipelines also carry the permits.
+func New(client redis.UniversalClient, claims *redisscript.Runner, ledgerID string, maxSize int64) journal.Store {
 	run := redisscript.NewRunner(client)
 	limits := &sizeLimits{client: client, configured: maxSize}
 	return func(name string) journal.Log {
 		head := strings.TrimSuffix("{"+ledgerID+"}:journal/"+name, "/")
-		l := &log{run: run, limits: limits, kept: journal.ChoicesKept, keys: []string{head}}
+		l := &log{run: run, claims: claims, limits: limits, kept: journal.ChoicesKept, keys: []string{head}}
 		for _, part := range []journal.Part{journal.PartSends, journal.PartChoices, journal.PartUnstored} {
 			l.keys = append(l.keys, l.stream(part))
 		}
@@ -56,8 +57,9 @@ func New(client redis.UniversalClient, ledgerID string, maxSize int64) journal.S
 
 // log implements journal.Log.
 type log struct {
-	run    *redisscript.Runner
-	limits *sizeLimits
+	// run is separate from claims, so that a journal that Redis refuses does not count as an outage.
+	run, claims *redisscript.Runner
+	limits      *sizeLimits
 	// kept is how long the keys outlast the last heartbeat.
 	kept time.Duration
 	// keys is KEYS in prelude.lua.
@@ -100,7 +102,14 @@ func (l *log) Append(ctx context.Context, part journal.Part, data []byte) (journ
 	if part == journal.PartUnstored {
 		limit = journal.MaxUnstored(l.limits.maxSize())
 	}
-	reply, err := l.call(ctx, appendScript, l.keys, string(part), data, limit)
+	args := []any{string(part), data, limit}
+	if part == journal.PartSends {
+		// A round trip of its own would add 3% to the CPU time of a claim_first message.
+		if at, ok := l.claims.Try(ctx, appendScript, []redisscript.Call{{Keys: l.keys, Args: args}})[0].(int64); ok {
+			return journal.Position(at), nil
+		}
+	}
+	reply, err := l.call(ctx, appendScript, l.keys, args...)
 	at, _ := reply.(int64)
 	if err == nil && at == 0 {
 		err = journal.ErrFull
@@ -168,7 +177,7 @@ func (l *log) Beat(ctx context.Context, _ journal.Position) (previous, now journ
 // Check uses every command of the journal on keys of its own, which expire at once. It returns an error that matches
 // journal.ErrUnreachable if it cannot even read such keys, which proves nothing about the journal.
 func Check(ctx context.Context, client redis.UniversalClient) error {
-	l := New(client, "check", 1)("").(*log)
+	l := New(client, redisscript.NewRunner(client), "check", 1)("").(*log)
 	l.kept = time.Millisecond
 	if _, err := l.run.Run(ctx, redisscript.Command("hgetall"), l.keys[:1]); err != nil {
 		return fmt.Errorf("%w: %w", journal.ErrUnreachable, err)

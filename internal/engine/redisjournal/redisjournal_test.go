@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/journal"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/servertest"
+	"github.com/notifier/notifier/redisscript"
 )
 
 // connectAsNode returns a client with the permissions of deploy/redis.conf, changed by the given ACL rules.
@@ -46,7 +47,7 @@ func TestCheck(t *testing.T) {
 
 func TestLog_WithoutStreamCommands(t *testing.T) {
 	t.Parallel()
-	l := New(connectAsNode(t, servertest.NewRedis(t), "-@stream"), "ledger", 0)("")
+	l := newStore(connectAsNode(t, servertest.NewRedis(t), "-@stream"), "ledger", 0)("")
 	_, appendErr := l.Append(t.Context(), sends, nil)
 	_, headErr := l.Head(t.Context())
 	_, _, beatErr := l.Beat(t.Context(), 0)
@@ -64,7 +65,7 @@ func TestLog_StoppedServer(t *testing.T) {
 	noError(t, server.Kill())
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	_, err := New(server.Client(), "ledger", 0)("").Append(ctx, sends, nil)
+	_, err := newStore(server.Client(), "ledger", 0)("").Append(ctx, sends, nil)
 	for _, err := range []error{err, Check(ctx, server.Client())} {
 		if !errors.Is(err, journal.ErrUnreachable) {
 			t.Errorf("got %v, want ErrUnreachable", err)
@@ -82,7 +83,7 @@ func TestLog_EvictedKey(t *testing.T) {
 		"nothing":              func(testLog) {},
 	} {
 		for _, part := range []journal.Part{sends, choices} {
-			l := testLog{New(client, name+string(part), 0)(""), t}
+			l := testLog{newStore(client, name+string(part), 0)(""), t}
 			l.beat()
 			lost := l.add(part, 2, 1)
 			noError(t, client.Del(t.Context(), l.Log.(*log).stream(part)).Err())
@@ -116,7 +117,7 @@ func TestLimits_Defaults(t *testing.T) {
 func TestLog_CrowdedServer(t *testing.T) {
 	t.Parallel()
 	client := servertest.NewRedis(t).Client()
-	l := testLog{New(client, "ledger", testMaxSize)(""), t}
+	l := testLog{newStore(client, "ledger", testMaxSize)(""), t}
 	noError(t, client.SetRange(t.Context(), "filler", 20<<20, "x").Err())
 	setUsedPercent := func(percent int64) {
 		used, err := strconv.ParseInt(client.InfoMap(t.Context(), "memory").Item("Memory", "used_memory"), 10, 64)
@@ -139,4 +140,8 @@ func TestLog_CrowdedServer(t *testing.T) {
 	all = append(all, l.add(sends, 5, entrySize)...)
 	l.beat()
 	l.wantTrimmed(sends, all, 25, 25)
+}
+
+func newStore(client redis.UniversalClient, ledgerID string, maxSize int64) journal.Store {
+	return New(client, redisscript.NewRunner(client), ledgerID, maxSize)
 }

@@ -120,7 +120,7 @@ func (e node) PrepareResume(ctx context.Context, id string, force bool) error {
 			"and each would skip the messages that the other sends: give the staging copy its own Redis, or stop the old database or its nodes; " +
 			"force the resume only if this ledger is production"}
 	}
-	if err := e.repair.PrepareResume(ctx, id, running, force); err != nil {
+	if err := e.repair.PrepareResume(ctx, running, force); err != nil {
 		return store.WriteError(err)
 	}
 	return nil

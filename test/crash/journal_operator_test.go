@@ -56,6 +56,32 @@ func TestJournal_ExportWarnsOfTheGap(t *testing.T) {
 	}
 }
 
+// startStaging starts a node on a copy of the backup, with production's Redis.
+func (s *journalSite) startStaging() *journalSite {
+	t := s.t
+	t.Helper()
+	node := e2e.NewServer(t, s.Nodes[0].Bin, t.TempDir())
+	s.RequireNoError(os.CopyFS(node.Dir, os.DirFS(s.Nodes[0].Dir)))
+	e2e.ReplaceInConfig(t, node.Dir, s.Database, servertest.SharedPostgres(t).Database(t))
+	expectExit(t, node.Dir, 0, "", "restore", s.backup)
+	node.Start()
+	return &journalSite{Cluster: &e2e.Cluster{T: t, Nodes: []*e2e.Server{node}}, t: t}
+}
+
+// Staging and production are restored from the same dump. Neither skips a message because the other has sent it.
+func TestJournal_CopiesOfOneDumpAreIsolated(t *testing.T) {
+	e2e.RequireFullRun(t)
+	t.Parallel()
+	s := newJournalSite(t, withPostgres)
+	s.backUp()
+	staging := s.startStaging()
+	s.restore()
+	message := s.webhooks("again", 0, 1)[0]
+	staging.sendAndAwait(message)
+	s.sendAndAwait(message)
+	s.wantCopies("sent by both copies", 2, message)
+}
+
 // A staging copy is resumed by force while production runs. Its cancellation must not reach production's next restore.
 func TestJournal_ForcedCopyLeavesTheJournal(t *testing.T) {
 	e2e.RequireFullRun(t)
@@ -67,12 +93,8 @@ func TestJournal_ForcedCopyLeavesTheJournal(t *testing.T) {
 	ids := s.submit(messages...)
 	s.backUp()
 
-	staging := e2e.NewServer(t, s.Nodes[0].Bin, t.TempDir())
-	s.RequireNoError(os.CopyFS(staging.Dir, os.DirFS(s.Nodes[0].Dir)))
-	e2e.ReplaceInConfig(t, staging.Dir, s.Database, servertest.SharedPostgres(t).Database(t))
-	expectExit(t, staging.Dir, 0, "", "restore", s.backup)
-	staging.Start()
-	copied := &journalSite{Cluster: &e2e.Cluster{T: t, Nodes: []*e2e.Server{staging}}, t: t}
+	copied := s.startStaging()
+	staging := copied.Nodes[0]
 	pause := copied.awaitReport()
 	copied.run("cancel", "-key", messages[0].Key)
 	staging.WantCommand(t, 1, "-force", "resume", pause.ID)

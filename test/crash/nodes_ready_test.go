@@ -15,7 +15,7 @@ import (
 // three-second target plus slack for a busy machine.
 const readyWithin = 8 * time.Second
 
-// /readyz fails while the ledger cannot be written, and recovers without intervention.
+// /readyz fails while neither the ledger nor the journal can be written, and recovers without intervention.
 func TestNodes_ReadinessFollowsTheLedger(t *testing.T) {
 	t.Parallel()
 	sim := e2e.StartProviders(t)
@@ -23,7 +23,8 @@ func TestNodes_ReadinessFollowsTheLedger(t *testing.T) {
 	dir := e2e.WriteInstallation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "1m")})
 	database := e2e.LedgerDatabase(t)
 	proxy := servertest.NewProxy(t, servertest.SharedPostgres(t).Addr())
-	c := e2e.NewCluster(t, testkit.Binary(t), dir, 1, database, proxy.URL(database), redis.URL())
+	c := e2e.NewCluster(t, testkit.Binary(t), dir, 1, database, proxy.URL(database), redis.AsNode(t, "../../deploy/redis.conf"))
+	allowStreams(t, redis, false)
 	s := c.Nodes[0]
 	refuse := func(on bool) {
 		if err := proxy.Refuse(on); err != nil {

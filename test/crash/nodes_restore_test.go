@@ -124,12 +124,13 @@ func TestNodes_RestoreAfterTheTombstones(t *testing.T) {
 	r.c.CheckLedger()
 }
 
-// restore is a three-node cluster whose ledger is restored from a backup.
+// restore is a three-node cluster whose ledger is restored from a backup, and whose Redis refuses the journal.
 type restore struct {
 	t        *testing.T
 	c        *e2e.Cluster
 	sim      *simulate.Server
 	postgres *servertest.Postgres
+	redis    *servertest.Redis
 	database string
 	backup   string
 	// holds lists the pauses that were active during the backup, and are active again after the restore.
@@ -150,7 +151,9 @@ func newRestore(t *testing.T, tombstone, lease string) *restore {
 	}
 	dir := e2e.WriteInstallation(t, r.sim, 0, policies)
 	r.database = r.postgres.Database(t)
-	r.c = e2e.NewCluster(t, testkit.Binary(t, "faultpoint"), dir, 3, r.database, r.database, servertest.NewRedis(t).URL())
+	r.redis = servertest.NewRedis(t)
+	r.c = e2e.NewCluster(t, testkit.Binary(t, "faultpoint"), dir, 3, r.database, r.database, r.redis.AsNode(t, "../../deploy/redis.conf"))
+	allowStreams(t, r.redis, false)
 	return r
 }
 
@@ -291,8 +294,8 @@ func (r *restore) resumeAll() {
 	}
 }
 
-// The backup contains a delivery's lease but not its permit, and the node dies during the provider request. After the
-// restore, the sweep records the attempt as not sent, but must keep the claim in Redis.
+// The backup contains a delivery's lease but not its permit, and the node dies during the provider request. After a
+// restore without the journal, the sweep records the attempt as not sent, but must keep the claim in Redis.
 func TestNodes_RestoreLosesPermit(t *testing.T) {
 	e2e.RequireFullRun(t)
 	t.Parallel()
@@ -314,6 +317,7 @@ func TestNodes_RestoreLosesPermit(t *testing.T) {
 	}
 	a.releaseFault(beforePermit)
 	a.awaitNodeDeath()
+	deleteRedisJournal(t, a.redis)
 	if err := a.postgres.RestoreFrom(backup); err != nil {
 		t.Fatal(err)
 	}

@@ -153,10 +153,21 @@ func TestJournal_Faults(t *testing.T) {
 		if isReported(s) {
 			s.T.Error("the journal is still reported after it has recovered")
 		}
-		s.restoreAndResume("1 send, 0 opt-outs, 1 cancellation")
+		s.restoreAndResume("1 send, 0 opt-outs, 1 cancellation and 0 erased notifications.\nRequests since")
 		s.WantEnd(s.Submit(sent), "sent")
 		s.WantEnd(s.Submit(cancelled), "cancelled operator")
 		s.wantCallCount(1)
+	})
+	runJournalScenario(t, "restart loses the failed appends", claimFirstPush, func(s *journalScenario) {
+		s.journal.failing.Store(true)
+		s.WantEnd(s.Submit(deliverytest.NoteRequest("k")), "sent")
+		s.restart(func() { s.journal.failing.Store(false) })
+		time.Sleep(5 * time.Second)
+		s.restoreAndResume("it may lack records from")
+		time.Sleep(5 * time.Second)
+		s.backUp()
+		s.WantEnd(s.Submit(deliverytest.NoteRequest("later")), "sent")
+		s.restoreAndResume("Submit them again")
 	})
 	runJournalScenario(t, "restarts are no rewind", claimFirstPush, func(s *journalScenario) {
 		for i := range 3 {

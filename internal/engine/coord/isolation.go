@@ -16,7 +16,7 @@ import (
 
 // Isolation identifies the keys of a ledger. The zero value stands for the shared keys.
 type Isolation struct {
-	// Pause is the ID of the ledger_rewound pause, and Since is when the isolation began.
+	// Pause identifies the ledger_rewound pause among all copies, and Since is when the isolation began.
 	Pause string
 	Since time.Time
 }

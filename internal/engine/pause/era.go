@@ -1,6 +1,7 @@
 package pause
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -12,6 +13,8 @@ type Era struct {
 	// Rewind is the ID of the newest ledger_rewound pause, or "". Since is when the oldest began.
 	Rewind string
 	Since  time.Time
+	// Copy names the restore that created Rewind. Two restores of one dump have the same pause ID.
+	Copy string
 }
 
 // Era returns the current era, which is the zero Era before the first refresh.
@@ -49,9 +52,10 @@ func (m *Manager) updateEra(list []notifier.Pause, wasOutdated bool) {
 		}
 		if !p.Since.Before(newest) {
 			next.Rewind, newest = p.ID, p.Since
+			next.Copy = p.ID + "-" + strconv.FormatInt(p.Since.UnixMilli(), 36)
 		}
 	}
-	if !wasOutdated && next.Rewind == m.Era().Rewind {
+	if !wasOutdated && next.Copy == m.Era().Copy {
 		return
 	}
 	m.era.Store(&next)

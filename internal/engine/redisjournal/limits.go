@@ -58,6 +58,9 @@ func (s *sizeLimits) current(ctx context.Context, key string) int64 {
 	if s.readAt.IsZero() && s.configured == 0 {
 		return journal.DefaultMaxSize // one failed read must not trim a large journal to the small default
 	}
+	if s.capacity > 0 && s.used >= s.capacity/10*9 {
+		return journal.MinSize(maxSize) // a full Redis would hold back claim_first messages
+	}
 	return s.budget.Limit(maxSize, s.size, s.sizeKnown && journal.IsCrowded(s.used, s.capacity))
 }
 

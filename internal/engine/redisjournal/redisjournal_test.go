@@ -140,6 +140,11 @@ func TestLog_CrowdedServer(t *testing.T) {
 	all = append(all, l.add(sends, 5, entrySize)...)
 	l.beat()
 	l.wantTrimmed(sends, all, 25, 25)
+
+	setUsedPercent(95)
+	if size := int64(len(l.read(sends, 0))) * entrySize; size > journal.MinSize(testMaxSize) {
+		t.Errorf("got %d bytes on a nearly full server, want at most %d", size, journal.MinSize(testMaxSize))
+	}
 }
 
 func newStore(client redis.UniversalClient, ledgerID string, maxSize int64) journal.Store {

@@ -49,7 +49,7 @@ func (s *Service) catchUp(ctx context.Context) {
 	}
 	var err error
 	if !c.done {
-		err = s.readAndReplay(ctx, era.Rewind)
+		err = s.readAndReplay(ctx, era)
 		c.done = err == nil
 	}
 	s.loadUnstored(ctx)
@@ -64,11 +64,12 @@ func (s *Service) catchUp(ctx context.Context) {
 	}
 }
 
-// readAndReplay updates the view. If rewind is the ID of a pause, it also replays the journal.
-func (s *Service) readAndReplay(ctx context.Context, rewind string) error {
+// readAndReplay updates the view. During a ledger_rewound pause, it also replays the journal.
+func (s *Service) readAndReplay(ctx context.Context, era *pause.Era) error {
 	s.replaying.Lock()
 	defer s.replaying.Unlock()
-	state, err := s.readView(ctx, rewind, rewind != "")
+	rewind := era.Rewind
+	state, err := s.readView(ctx, era, rewind != "")
 	if err != nil || rewind == "" {
 		return err
 	}
@@ -77,7 +78,7 @@ func (s *Service) readAndReplay(ctx context.Context, rewind string) error {
 		err = s.replay(ctx, s.view.Load().shared, rewind, &state)
 	}
 	// A replay that failed halfway has stored records and pauses too.
-	_, readErr := s.readView(ctx, rewind, err != nil)
+	_, readErr := s.readView(ctx, era, err != nil)
 	refreshErr := s.cfg.Pauses.Refresh(ctx)
 	if readErr != nil || refreshErr != nil {
 		return errors.Join(readErr, refreshErr)
@@ -85,14 +86,14 @@ func (s *Service) readAndReplay(ctx context.Context, rewind string) error {
 	return err
 }
 
-func (s *Service) readView(ctx context.Context, rewind string, awaitsReplay bool) (journal.State, error) {
+func (s *Service) readView(ctx context.Context, era *pause.Era, awaitsReplay bool) (journal.State, error) {
 	state, err := store.Query(ctx, s.cfg.Ledger.JournalState)
 	if err != nil {
 		return state, err
 	}
 	v := &view{name: state.Name, awaitsReplay: awaitsReplay, position: state.Position, lostUntil: state.LostUntil}
 	if s.isShared() {
-		v.isolatedBy = rewind
+		v.isolatedBy = era.Copy
 	}
 	// A Log identifies its journal, so an unchanged one is kept.
 	if old := s.view.Load(); old != nil && old.name == v.name && old.isolatedBy == v.isolatedBy {
@@ -140,24 +141,25 @@ func (s *Service) pauseIfRewound(ctx context.Context) error {
 // PrepareResume replays the journal once more before a ledger_rewound pause ends, because an old primary can grant
 // permits until it is fenced. A journal that cannot be read does not prolong the pause, and with force, no failed replay
 // does. If besideCopy is true, the ledger then leaves its journal to the copy that is still running.
-func (s *Service) PrepareResume(ctx context.Context, id string, besideCopy, force bool) error {
+func (s *Service) PrepareResume(ctx context.Context, besideCopy, force bool) error {
 	if !s.enabled() {
 		return nil
 	}
 	if err := s.cfg.Pauses.Refresh(ctx); err != nil {
 		return err
 	}
-	err := s.readAndReplay(ctx, s.cfg.Pauses.Era().Rewind)
+	era := s.cfg.Pauses.Era()
+	err := s.readAndReplay(ctx, era)
 	if err != nil && !errors.Is(err, errUnreadable) && !force {
 		return &notifier.Error{Code: notifier.CodeLedgerUnavailable, Field: "force", Err: err,
 			Message: "the ledger could not be repaired from its journal: retry, or follow the manual steps and force the resume"}
 	}
-	if !besideCopy {
+	if !besideCopy || era.Copy == "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	return s.cfg.Ledger.RenameJournal(ctx, id)
+	return s.cfg.Ledger.RenameJournal(ctx, era.Copy)
 }
 
 // KeepUnstored appends a recipient's choice that the ledger could not store, and reports whether that succeeded.

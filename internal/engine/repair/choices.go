@@ -57,7 +57,7 @@ func (s *Service) flushChoices(ctx context.Context) (more bool, err error) {
 		s.faults.record(opChoices, nil) // another node may have appended them
 		return false, err
 	}
-	merged, ids := mergeChanges(changes)
+	merged, ids := mergeChanges(changes, s.cfg.Ledger.Clock.Now())
 	choices, err := s.readChoices(ctx, merged)
 	if err != nil {
 		return false, err
@@ -86,7 +86,7 @@ type pendingChoices struct {
 }
 
 // mergeChanges combines as many leading changes as fit in an entry, and returns their IDs.
-func mergeChanges(changes []journal.Change) (p *pendingChoices, ids []int64) {
+func mergeChanges(changes []journal.Change, now time.Time) (p *pendingChoices, ids []int64) {
 	p = new(pendingChoices)
 	rows := 0
 	for _, c := range changes {
@@ -102,6 +102,9 @@ func mergeChanges(changes []journal.Change) (p *pendingChoices, ids []int64) {
 		for _, consent := range c.Consents {
 			consent.StoredAt = cmp.Or(consent.StoredAt, c.At)
 			p.Consents = append(p.Consents, consent)
+		}
+		if !c.Backlog.IsZero() {
+			p.Backlogs = append(p.Backlogs, journal.Doubt{From: c.Backlog, To: now})
 		}
 		if c.Fanout != nil {
 			p.fanouts = append(p.fanouts, c.Fanout)

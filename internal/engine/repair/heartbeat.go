@@ -45,6 +45,11 @@ func (s *Service) Beat(ctx context.Context) {
 	if to != nil {
 		sendsErr = s.appendSends(ctx, to, s.sends.take())
 	}
+	if to != nil && sendsErr == nil {
+		s.endBacklog(ctx, to)
+	} else {
+		s.recordBacklog(ctx)
+	}
 	if !s.cfg.Health.Writable() {
 		s.probeOutage(ctx, v.own)
 		return
@@ -71,6 +76,30 @@ func (s *Service) Beat(ctx context.Context) {
 	if s.isPositionDue(commits) && s.storePosition(ctx, v, now) {
 		h.storedAt = time.Now()
 		h.commits = commits
+	}
+}
+
+// recordBacklog notes in the ledger that this node has sends in memory, so that a report names them if it stops first.
+func (s *Service) recordBacklog(ctx context.Context) {
+	since, isWaiting := s.sends.oldest()
+	if !isWaiting || !s.backlog.IsZero() || !s.cfg.Health.Writable() {
+		return
+	}
+	since = since.Truncate(time.Microsecond)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout) // a hanging journal has used up ctx
+	defer cancel()
+	if s.cfg.Ledger.RecordBacklog(ctx, since) == nil { // the next heartbeat tries again
+		s.backlog = since
+	}
+}
+
+// endBacklog revokes the note of recordBacklog.
+func (s *Service) endBacklog(ctx context.Context, to journal.Log) {
+	if s.backlog.IsZero() {
+		return
+	}
+	if _, err := to.Append(ctx, journal.PartSends, journal.AppendDrained(nil, s.backlog)); err == nil {
+		s.backlog = time.Time{}
 	}
 }
 

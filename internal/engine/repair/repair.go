@@ -77,6 +77,8 @@ type Service struct {
 	// outageCheckedAt is when a probe last found that no node has the ledger, and that choices can be kept.
 	outageCheckedAt atomic.Pointer[time.Time]
 
+	// backlog is the time that the heartbeat has recorded as journal.Change.Backlog, or zero.
+	backlog  time.Time
 	heart    heart
 	catchUps catchUps
 }
@@ -87,7 +89,7 @@ type view struct {
 	name string
 	// shared is the ledger's journal. own is the same, unless the ledger is isolated.
 	shared, own journal.Log
-	// isolatedBy is the ID of the pause that isolates the ledger, or "".
+	// isolatedBy is pause.Era.Copy if the ledger is isolated, and otherwise "".
 	isolatedBy string
 	// awaitsReplay is true from a restore until its replay has succeeded.
 	awaitsReplay bool

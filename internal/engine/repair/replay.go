@@ -69,6 +69,8 @@ type replayer struct {
 	after   journal.Position
 	skips   []journal.Skip
 	summary journal.Repair
+	// drained lists the backlogs that have reached the journal.
+	drained []time.Time
 
 	// pending holds what the next commits store.
 	pending     journal.Choices
@@ -120,6 +122,12 @@ func (r *replayer) readHead(ctx context.Context) (journal.Head, error) {
 func (r *replayer) addFlaw(clause string) {
 	if r.summary.Flaw == "" {
 		r.summary.Flaw = clause
+	}
+}
+
+func (r *replayer) addDoubt(d journal.Doubt) {
+	if d.To.After(r.summary.GapStart) {
+		r.addFlaw("it may lack records from " + formatTime(d.From) + " to " + formatTime(d.To))
 	}
 }
 
@@ -179,10 +187,9 @@ func (r *replayer) applySends(ctx context.Context) error {
 		r.pending.Versions = append(r.pending.Versions, items.Versions...)
 		r.pendingRows += len(items.Versions)
 		for _, d := range items.Doubts {
-			if d.To.After(r.summary.GapStart) {
-				r.addFlaw("it may lack records from " + formatTime(d.From) + " to " + formatTime(d.To))
-			}
+			r.addDoubt(d)
 		}
+		r.drained = append(r.drained, items.Drained...)
 		return err
 	})
 	if err != nil {
@@ -252,6 +259,11 @@ func (r *replayer) applyChoices(ctx context.Context) error {
 			}
 			if record.Kind == journal.Cancel && record.Reason != notifier.ReasonForgotten {
 				cancellations[record.ID.Notification] = true
+			}
+		}
+		for _, backlog := range c.Backlogs {
+			if !slices.ContainsFunc(r.drained, backlog.From.Equal) {
+				r.addDoubt(backlog)
 			}
 		}
 		p := &r.pending

@@ -39,7 +39,8 @@ func describeRepair(r *journal.Repair) string {
 	if r.Unknown > 0 {
 		add("In flight and now unknown: %s.", phrase.Count(r.Unknown, "claim_first delivery"))
 	}
-	add("Requests since %s are lost. Submit them again with their idempotency keys: those that were sent or cancelled are not sent again.",
+	add("Requests since %s are lost. Submit them again with their idempotency keys: "+
+		"those that were sent or cancelled are not sent again, unless they are older than their type's dedupe_window.",
 		formatTime(r.GapStart))
 	add("If the old ledger was not in use after %s, run: notifier resume %s", formatTime(r.Until), r.Pause)
 	return strings.Join(lines, "\n")

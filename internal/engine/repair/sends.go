@@ -70,6 +70,13 @@ func (b *sendBuffer) addDoubt(d journal.Doubt) {
 	b.extendDoubt(d)
 }
 
+// oldest returns when the oldest item arrived, if there is one.
+func (b *sendBuffer) oldest() (since time.Time, ok bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.since, len(b.entries) > 0
+}
+
 // takenSends is the content of a sendBuffer while it is appended.
 type takenSends struct {
 	entries [][]byte

@@ -18,6 +18,8 @@ type Journaled interface {
 	// journal.ChoicesKept, as in a ledger without a journal.
 	DeleteUnjournaled(ctx context.Context, ids []int64) error
 	TrimUnjournaled(ctx context.Context) error
+	// RecordBacklog adds a change that has only journal.Change.Backlog.
+	RecordBacklog(ctx context.Context, since time.Time) error
 	// SuppressionsByID and PausesByID omit IDs that do not exist.
 	SuppressionsByID(ctx context.Context, ids []string) ([]notifier.Suppression, error)
 	PausesByID(ctx context.Context, ids []string) ([]notifier.Pause, error)

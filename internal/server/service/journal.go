@@ -25,6 +25,7 @@ func (s *stores) useJournalFiles(c *config.Settings, ledgerID string) {
 		return err == nil && journal.IsCrowded(space.total-space.free, space.total)
 	}
 	files := journal.NewFiles(dir, cmp.Or(c.JournalMaxSize, journal.DefaultMaxSize), isCrowded)
+	files.Ledger = c.LedgerFile
 	s.journal = func(string) journal.Log { return files }
 	s.close = append(s.close, files.Close)
 }

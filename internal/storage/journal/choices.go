@@ -7,6 +7,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // Change is a row of the table unjournaled. A ledger writes one in the commit of each choice, and keeps it until the
@@ -24,6 +25,9 @@ type Change struct {
 	Versions []Version  `json:"versions,omitempty"`
 	Fanout   *FanoutRef `json:"fanout,omitempty"`
 	Action   *Action    `json:"action,omitempty"`
+	// Backlog is when a node began to keep sends in memory, because it could not append them. Unless Sends.Drained has
+	// that time, the node may have stopped with them.
+	Backlog time.Time `json:"backlog,omitzero"`
 }
 
 // FanoutRef identifies a fan-out that was cancelled.
@@ -81,7 +85,9 @@ type Choices struct {
 	Pauses       []notifier.Pause
 	Fanouts      []CancelledFanout
 	Versions     []Version
-	Records      []Record
+	// Backlogs holds the periods from each Change.Backlog until it was journaled.
+	Backlogs []Doubt
+	Records  []Record
 }
 
 // CancelledFanout is the row of a fan-out with its cancellation.
@@ -97,7 +103,8 @@ type Skip struct {
 }
 
 // Omit removes the choices that skips name. A row that such a choice has ended is active again. The choices of
-// recipients and providers remain.
+// recipients and providers remain, and so does every opt-out: an application may have relayed it, and a recipient who
+// repeats one changes no row.
 func (c *Choices) Omit(skips []Skip) {
 	skipped := func(by string, at time.Time) bool {
 		if by == notifier.ByRecipient || by == notifier.ByProvider {
@@ -116,7 +123,9 @@ func (c *Choices) Omit(skips []Skip) {
 			p.Declined = false
 		}
 	}
-	c.Suppressions = slices.DeleteFunc(c.Suppressions, func(s notifier.Suppression) bool { return skipped(s.By, s.At) })
+	c.Suppressions = slices.DeleteFunc(c.Suppressions, func(s notifier.Suppression) bool {
+		return skipped(s.By, s.At) && !reach.IsOptOut(s.Cause)
+	})
 	c.Pauses = slices.DeleteFunc(c.Pauses, func(p notifier.Pause) bool { return skipped(p.By, p.Since) })
 	c.Fanouts = slices.DeleteFunc(c.Fanouts, func(f CancelledFanout) bool { return skipped(f.CancelledBy, f.CancelledAt) })
 	c.Records = slices.DeleteFunc(c.Records, func(r Record) bool { return skipped(r.By, r.At) })

@@ -52,6 +52,7 @@ type storedChoices struct {
 	Pauses       []storedPause
 	Fanouts      []storedFanout
 	Versions     []Version
+	Backlogs     []Doubt
 	Records      []byte
 }
 
@@ -74,7 +75,7 @@ type storedFanout struct {
 
 // EncodeChoices returns an entry of PartChoices.
 func (c *Codec) EncodeChoices(all *Choices) ([]byte, error) {
-	stored := storedChoices{Consents: all.Consents, Reports: all.Reports, Versions: all.Versions}
+	stored := storedChoices{Consents: all.Consents, Reports: all.Reports, Versions: all.Versions, Backlogs: all.Backlogs}
 	for _, s := range all.Suppressions {
 		stored.Suppressions = append(stored.Suppressions, storedSuppression{s, s.Tenant, s.Address.Value, s.Origin})
 	}
@@ -97,7 +98,7 @@ func (c *Codec) DecodeChoices(data []byte) (*Choices, error) {
 		return nil, err
 	}
 	items, err := DecodeSends(stored.Records)
-	all := &Choices{Consents: stored.Consents, Reports: stored.Reports, Versions: stored.Versions, Records: items.Records}
+	all := &Choices{Consents: stored.Consents, Reports: stored.Reports, Versions: stored.Versions, Backlogs: stored.Backlogs, Records: items.Records}
 	for _, s := range stored.Suppressions {
 		s.Row.Tenant = s.Tenant
 		s.Row.Address.Value = s.Address

@@ -100,7 +100,7 @@ func sampleSends() (all Sends, entry []byte, ends []int) {
 func firstItems(all Sends, n int) Sends {
 	records := min(n, len(all.Records))
 	versions := min(n-records, len(all.Versions))
-	return Sends{all.Records[:records], all.Versions[:versions], all.Doubts[:n-records-versions]}
+	return Sends{Records: all.Records[:records], Versions: all.Versions[:versions], Doubts: all.Doubts[:n-records-versions]}
 }
 
 func TestDecodeSends_EveryLength(t *testing.T) {
@@ -207,7 +207,11 @@ func TestChoices_Omit(t *testing.T) {
 			Pauses: []notifier.Pause{{By: "bob", EndedBy: by, EndedAt: at, EndedWhy: "why", Declined: true}}}
 	}
 	active := Choices{Suppressions: []notifier.Suppression{{By: "bob"}}, Pauses: []notifier.Pause{{By: "bob"}}}
+	optOut := func() Choices {
+		return Choices{Suppressions: []notifier.Suppression{{By: "ann", At: noon, Cause: notifier.CauseUnsubscribe}}}
+	}
 	for name, c := range map[string]struct{ choices, want Choices }{
+		"opt-out":                   {optOut(), optOut()},
 		"placed at the skip's time": {placed("ann", noon), Choices{}},
 		"placed earlier":            {placed("ann", earlier), placed("ann", earlier)},
 		"placed by another key":     {placed("bob", noon), placed("bob", noon)},

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"sync"
 	"time"
 
 	"github.com/notifier/notifier/internal/storage/osfile"
@@ -18,11 +17,15 @@ import (
 // Files is a Log in a directory, for one process. Choices are synced as they are appended, and sends at each heartbeat.
 // Every call opens the directory if necessary, so an unusable one does not stop the server, and works once it is fixed.
 type Files struct {
+	// Ledger, if set, is the file of the ledger that owns the journal. Set it before the first call.
+	Ledger string
+
 	dir       string
 	maxSize   int64
 	isCrowded func() bool
 
-	mu sync.Mutex
+	// lock is a semaphore, so that calls can give up while another waits for a hanging disk.
+	lock chan struct{}
 	// open is nil until the directory has been opened.
 	open *openFiles
 	// unusable is set after Close, or if another process had the directory. That process may run a copy of the ledger, so
@@ -50,13 +53,17 @@ type fileState struct {
 
 // NewFiles returns the journal in dir. isCrowded applies IsCrowded to its disk. The caller must close the journal.
 func NewFiles(dir string, maxSize int64, isCrowded func() bool) *Files {
-	return &Files{dir: dir, maxSize: maxSize, isCrowded: isCrowded}
+	return &Files{dir: dir, maxSize: maxSize, isCrowded: isCrowded, lock: make(chan struct{}, 1)}
 }
 
-// use calls run with the open directory and f.mu held.
-func (f *Files) use(run func(*openFiles) error) (err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+// use calls run with the open directory and f.lock held.
+func (f *Files) use(ctx context.Context, run func(*openFiles) error) (err error) {
+	select {
+	case f.lock <- struct{}{}:
+		defer func() { <-f.lock }()
+	case <-ctx.Done():
+		return fmt.Errorf("wait for %s: %w", f.dir, ctx.Err())
+	}
 	if f.unusable != nil {
 		return f.unusable
 	}
@@ -87,6 +94,9 @@ func (f *Files) openDirectory() (_ *openFiles, err error) {
 	} else if !locked {
 		f.unusable = fmt.Errorf("another server uses %s: give each copy of a ledger its own journal.dir, and restart", f.dir)
 		return nil, f.unusable
+	}
+	if err := f.takeOwnership(); err != nil {
+		return nil, err
 	}
 	if o.sends, err = openSegments(f.dir, PartSends, SendsKept); err != nil {
 		return nil, err
@@ -156,10 +166,10 @@ func (o *openFiles) segmentsOf(part Part) *segments {
 }
 
 // Append implements Log.
-func (f *Files) Append(_ context.Context, part Part, data []byte) (at Position, err error) {
+func (f *Files) Append(ctx context.Context, part Part, data []byte) (at Position, err error) {
 	var written *os.File
 	var started bool
-	err = f.use(func(o *openFiles) (err error) {
+	err = f.use(ctx, func(o *openFiles) (err error) {
 		at = o.nextPosition()
 		if part == PartUnstored {
 			written = o.unstored.file
@@ -178,7 +188,7 @@ func (f *Files) Append(_ context.Context, part Part, data []byte) (at Position, 
 	return at, err
 }
 
-// syncFile is called without f.mu, so that a permit does not wait for it. A file is synced before it is closed.
+// syncFile is called without f.lock, so that a permit does not wait for it. A file is synced before it is closed.
 func syncFile(file *os.File) error {
 	if err := file.Sync(); !errors.Is(err, os.ErrClosed) {
 		return err
@@ -191,7 +201,7 @@ func (f *Files) Read(ctx context.Context, part Part, after Position, yield func(
 	var frames []frame
 	var of *segments
 	var files []segment
-	err := f.use(func(o *openFiles) error {
+	err := f.use(ctx, func(o *openFiles) error {
 		if part == PartUnstored {
 			frames = o.unstored.after(after)
 		} else {
@@ -235,13 +245,13 @@ func yieldFrames(ctx context.Context, frames []frame, after Position, yield func
 }
 
 // DeleteUnstored implements Log.
-func (f *Files) DeleteUnstored(_ context.Context, at Position) error {
-	return f.use(func(o *openFiles) error { return o.unstored.delete(at) })
+func (f *Files) DeleteUnstored(ctx context.Context, at Position) error {
+	return f.use(ctx, func(o *openFiles) error { return o.unstored.delete(at) })
 }
 
 // Head implements Log.
-func (f *Files) Head(context.Context) (h Head, err error) {
-	err = f.use(func(o *openFiles) error {
+func (f *Files) Head(ctx context.Context) (h Head, err error) {
+	err = f.use(ctx, func(o *openFiles) error {
 		s := &o.state
 		h = Head{Start: s.Start, Last: s.Last, Beat: s.Beat, Mark: s.Mark, Now: time.Now()}
 		return nil
@@ -250,13 +260,13 @@ func (f *Files) Head(context.Context) (h Head, err error) {
 }
 
 // Beat implements Log.
-func (f *Files) Beat(_ context.Context, mark Position) (previous, now Position, err error) {
-	if err := f.reopenIfRemoved(); err != nil {
+func (f *Files) Beat(ctx context.Context, mark Position) (previous, now Position, err error) {
+	if err := f.reopenIfRemoved(ctx); err != nil {
 		return 0, 0, err
 	}
 	var unsynced *os.File
 	var lastSend, lastChoice Position
-	err = f.use(func(o *openFiles) error {
+	err = f.use(ctx, func(o *openFiles) error {
 		previous = o.state.Last
 		now = o.nextPosition()
 		lastSend, lastChoice = o.sends.last, o.choices.last
@@ -273,7 +283,7 @@ func (f *Files) Beat(_ context.Context, mark Position) (previous, now Position, 
 		return 0, 0, err
 	}
 	crowded := f.isCrowded()
-	return previous, now, f.use(func(o *openFiles) error {
+	return previous, now, f.use(ctx, func(o *openFiles) error {
 		s := &o.state
 		s.Beat = now
 		s.Mark = max(s.Mark, mark)
@@ -288,8 +298,8 @@ func (f *Files) Beat(_ context.Context, mark Position) (previous, now Position, 
 }
 
 // reopenIfRemoved starts a new journal if someone has deleted the directory, as when they needed space.
-func (f *Files) reopenIfRemoved() error {
-	return f.use(func(o *openFiles) error {
+func (f *Files) reopenIfRemoved(ctx context.Context) error {
+	return f.use(ctx, func(o *openFiles) error {
 		if _, err := os.Stat(o.stateFile.Name()); !errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
@@ -323,8 +333,8 @@ func (o *openFiles) trim(limit int64) error {
 
 // Close syncs and closes the files.
 func (f *Files) Close() error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.lock <- struct{}{}
+	defer func() { <-f.lock }()
 	f.unusable = fs.ErrClosed
 	if f.open == nil {
 		return nil

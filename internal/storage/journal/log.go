@@ -100,6 +100,9 @@ const minCrowdedShare = 16
 // IsCrowded reports whether three quarters of a capacity are used. A capacity of zero is unknown or unlimited.
 func IsCrowded(used, capacity uint64) bool { return capacity > 0 && used >= capacity/4*3 }
 
+// MinSize returns the size that a journal may have however crowded its disk or server is.
+func MinSize(maxSize int64) int64 { return maxSize / minCrowdedShare }
+
 // Limit returns the size to which a journal that has size bytes is trimmed.
 func (b *Budget) Limit(maxSize, size int64, crowded bool) int64 {
 	if !crowded {
@@ -107,7 +110,7 @@ func (b *Budget) Limit(maxSize, size int64, crowded bool) int64 {
 		return maxSize
 	}
 	if b.frozen == 0 {
-		b.frozen = max(size, maxSize/minCrowdedShare)
+		b.frozen = max(size, MinSize(maxSize))
 	}
 	return min(b.frozen, maxSize)
 }

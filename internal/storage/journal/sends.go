@@ -14,6 +14,7 @@ import (
 const (
 	versionItem = 'v'
 	doubtItem   = 'd'
+	drainedItem = 'b'
 )
 
 // These are the bits of a record's flags.
@@ -31,6 +32,8 @@ type Sends struct {
 	Records  []Record
 	Versions []Version
 	Doubts   []Doubt
+	// Drained lists the backlogs that have ended. See Change.Backlog.
+	Drained []time.Time
 }
 
 // Append appends r's encoding to b. A send takes about 48 bytes.
@@ -73,6 +76,11 @@ func (d *Doubt) Append(b []byte) []byte {
 	return binary.AppendVarint(binary.AppendVarint(append(b, doubtItem), d.From.UnixMilli()), d.To.UnixMilli())
 }
 
+// AppendDrained appends to b that the backlog since a time has reached the journal.
+func AppendDrained(b []byte, since time.Time) []byte {
+	return binary.AppendVarint(append(b, drainedItem), since.UnixMicro())
+}
+
 func appendText(b []byte, text string) []byte {
 	return append(binary.AppendVarint(b, int64(len(text))), text...)
 }
@@ -88,6 +96,8 @@ func DecodeSends(data []byte) (all Sends, err error) {
 			all.Versions = append(all.Versions, Version{Entity: []byte(d.text()), Number: d.number()})
 		case doubtItem:
 			all.Doubts = append(all.Doubts, Doubt{From: time.UnixMilli(d.number()).UTC(), To: time.UnixMilli(d.number()).UTC()})
+		case drainedItem:
+			all.Drained = append(all.Drained, time.UnixMicro(d.number()).UTC())
 		default:
 			d.failed = true
 		}

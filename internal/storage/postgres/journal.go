@@ -68,6 +68,12 @@ func (l *Ledger) Unjournaled(ctx context.Context, limit int) ([]journal.Change, 
 	return all, nil
 }
 
+// RecordBacklog adds a change with only a backlog.
+func (l *Ledger) RecordBacklog(ctx context.Context, since time.Time) error {
+	_, err := l.hot.Exec(ctx, addChangeSQL, l.clockArgument(), journal.EncodeColumn(&journal.Change{Backlog: since}))
+	return err
+}
+
 // DeleteUnjournaled deletes changes. It skips those that another node is deleting.
 func (l *Ledger) DeleteUnjournaled(ctx context.Context, ids []int64) error {
 	const remove = `DELETE FROM unjournaled WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM unnest($1::bigint[]) AS s(id)

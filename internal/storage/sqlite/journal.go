@@ -69,6 +69,11 @@ func (l *Ledger) Unjournaled(ctx context.Context, limit int) (all []journal.Chan
 	return all, nil
 }
 
+// RecordBacklog adds a change with only a backlog.
+func (l *Ledger) RecordBacklog(ctx context.Context, since time.Time) error {
+	return l.writeUncounted(ctx, "record the journal's backlog", func(w *writer) error { return w.addChange(&journal.Change{Backlog: since}) })
+}
+
 // DeleteUnjournaled deletes changes.
 func (l *Ledger) DeleteUnjournaled(ctx context.Context, ids []int64) error {
 	return l.writeUncounted(ctx, "delete journaled changes", func(w *writer) (err error) {

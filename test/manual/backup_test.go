@@ -265,7 +265,7 @@ func TestRestorePage_ReplaysOutbox(t *testing.T) {
 	d.follow(restorePage, "sqlite")
 	d.startNode()
 	d.awaitReport("1 send")
-	d.export("GAP_START", regexp.MustCompile(`The ledger ends at (\S+)\.`).FindStringSubmatch(d.run("notifier pauses"))[1])
+	d.export("GAP_START", regexp.MustCompile(`The ledger is complete up to (\S+)\.`).FindStringSubmatch(d.run("notifier pauses"))[1])
 	d.follow(restorePage, "replay")
 	awaitForwarded()
 	d.resumeAfterRestore()

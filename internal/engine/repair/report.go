@@ -18,7 +18,7 @@ func describeRepair(r *journal.Repair) string {
 	var lines []string
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	if !r.GapStart.IsZero() {
-		add("The ledger ends at %s.", formatTime(r.GapStart))
+		add("The ledger is complete up to %s.", formatTime(r.GapStart))
 	}
 	counts := fmt.Sprintf("%s, %s, %s and %s", phrase.Count(r.Sends, "send"), phrase.Count(r.OptOuts, "opt-out"),
 		phrase.Count(r.Cancellations, "cancellation"), phrase.Count(r.Erasures, "erased notification"))
@@ -35,11 +35,11 @@ func describeRepair(r *journal.Repair) string {
 		add("Follow the manual steps before you submit requests again or resume: %s", status.LostJournalPage)
 		return strings.Join(lines, "\n")
 	}
-	add("The journal repaired it up to %s: %s.", formatTime(r.Until), counts)
+	add("The journal repaired it up to %s, from the records of %s.", formatTime(r.Until), counts)
 	if r.Unknown > 0 {
 		add("In flight and now unknown: %s.", phrase.Count(r.Unknown, "claim_first delivery"))
 	}
-	add("Requests since %s are lost. Submit them again with their idempotency keys: "+
+	add("Requests since %s may be lost. Submit them again with their idempotency keys: "+
 		"those that were sent or cancelled are not sent again, unless they are older than their type's dedupe_window.",
 		formatTime(r.GapStart))
 	add("If the old ledger was not in use after %s, run: notifier resume %s", formatTime(r.Until), r.Pause)

@@ -31,6 +31,8 @@ type sizeLimits struct {
 	// used and capacity are the server's used_memory and maxmemory at readAt, or zero.
 	used, capacity uint64
 	readAt         time.Time
+	// sizeAtRead is the journal's part of used, or zero.
+	sizeAtRead int64
 	// size is the journal's size at the last heartbeat. sizeKnown is false before the first.
 	size      int64
 	sizeKnown bool
@@ -58,10 +60,12 @@ func (s *sizeLimits) current(ctx context.Context, key string) int64 {
 	if s.readAt.IsZero() && s.configured == 0 {
 		return journal.DefaultMaxSize // one failed read must not trim a large journal to the small default
 	}
-	if s.capacity > 0 && s.used >= s.capacity/10*9 {
-		return journal.MinSize(maxSize) // a full Redis would hold back claim_first messages
+	limit := s.budget.Limit(maxSize, s.size, s.sizeKnown && journal.IsCrowded(s.used, s.capacity))
+	// A full Redis would hold back claim_first messages, so the journal returns what is used beyond 90%.
+	if excess := int64(s.used) - int64(s.capacity/10*9); s.capacity > 0 && excess > 0 && s.sizeAtRead > 0 {
+		return min(limit, max(s.sizeAtRead-excess, journal.MinSize(maxSize)))
 	}
-	return s.budget.Limit(maxSize, s.size, s.sizeKnown && journal.IsCrowded(s.used, s.capacity))
+	return limit
 }
 
 func (s *sizeLimits) recordSize(size int64) {
@@ -95,4 +99,5 @@ func (s *sizeLimits) refresh(ctx context.Context, key string) {
 	s.used, _ = strconv.ParseUint(info.Item("Memory", "used_memory"), 10, 64)
 	s.capacity, _ = strconv.ParseUint(info.Item("Memory", "maxmemory"), 10, 64)
 	s.readAt = time.Now()
+	s.sizeAtRead = s.size
 }

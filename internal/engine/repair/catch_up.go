@@ -115,12 +115,20 @@ func (s *Service) pauseIfRewound(ctx context.Context) error {
 		return err
 	}
 	head, err := s.cfg.Journal("").Head(ctx)
-	// A ledger without a position has never used this journal, as after a rollback and a second upgrade.
-	if err != nil || state.Position == 0 || head.Mark <= state.Position {
-		return nil // the heartbeat reports a broken journal
+	if err != nil {
+		return nil // the heartbeat reports a broken journal, and checks again once it works
 	}
+	// A ledger without a position has never used this journal, as after a rollback and a second upgrade.
+	if state.Position != 0 && head.Mark > state.Position {
+		err = s.pauseUnlessDeclared(ctx, &state)
+	}
+	s.rewindChecked = err == nil
+	return err
+}
+
+func (s *Service) pauseUnlessDeclared(ctx context.Context, state *journal.State) error {
 	if rewind := s.cfg.Pauses.Era().Rewind; rewind != "" && (rewind != state.Repair.Pause || state.Repair.Failure != "") {
-		return nil // the restore was declared
+		return nil
 	}
 	newest, err := store.Query(ctx, s.cfg.Ledger.NewestAcceptedAt)
 	if err != nil {

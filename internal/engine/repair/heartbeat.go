@@ -11,6 +11,8 @@ import (
 const (
 	// sharedPositionInterval is how often a node stores the position in a shared ledger. An old one only lengthens a replay.
 	sharedPositionInterval = 10 * time.Second
+	// backlogInterval is how often a backlog is recorded again, because other nodes advance the position past it.
+	backlogInterval = time.Minute
 	// outageSilence is how long all heartbeats must have stopped for an outage of the ledger to affect every node.
 	outageSilence = 3 * time.Second
 )
@@ -82,7 +84,11 @@ func (s *Service) Beat(ctx context.Context) {
 // recordBacklog notes in the ledger that this node has sends in memory, so that a report names them if it stops first.
 func (s *Service) recordBacklog(ctx context.Context) {
 	since, isWaiting := s.sends.oldest()
-	if !isWaiting || !s.backlog.IsZero() || !s.cfg.Health.Writable() {
+	if !s.backlog.IsZero() {
+		since = s.backlog
+		isWaiting = time.Since(s.backlogRecordedAt) >= backlogInterval
+	}
+	if !isWaiting || !s.cfg.Health.Writable() {
 		return
 	}
 	since = since.Truncate(time.Microsecond)
@@ -90,6 +96,7 @@ func (s *Service) recordBacklog(ctx context.Context) {
 	defer cancel()
 	if s.cfg.Ledger.RecordBacklog(ctx, since) == nil { // the next heartbeat tries again
 		s.backlog = since
+		s.backlogRecordedAt = time.Now()
 	}
 }
 
@@ -114,8 +121,11 @@ func (s *Service) isPositionDue(commits int64) bool {
 
 // storePosition reports whether it succeeded.
 func (s *Service) storePosition(ctx context.Context, v *view, at journal.Position) bool {
+	if !s.isShared() && !s.rewindChecked && (s.pauseIfRewound(ctx) != nil || !s.rewindChecked) {
+		return false
+	}
 	mark := s.cfg.CheckedMark()
-	if s.isShared() && mark == "" {
+	if s.isShared() && mark == "" || s.cfg.Pauses.AwaitsRepair() || s.view.Load() != v {
 		return false
 	}
 	err := s.cfg.Ledger.StorePosition(ctx, v.name, at, mark)

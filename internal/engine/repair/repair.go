@@ -77,9 +77,13 @@ type Service struct {
 	// outageCheckedAt is when a probe last found that no node has the ledger, and that choices can be kept.
 	outageCheckedAt atomic.Pointer[time.Time]
 
-	// backlog is the time that the heartbeat has recorded as journal.Change.Backlog, or zero.
-	backlog  time.Time
-	heart    heart
+	// These belong to Start, and then to the heartbeat.
+	heart heart
+	// rewindChecked is true once a SQLite ledger has been compared with its journal.
+	rewindChecked bool
+	// backlog is the time that was recorded as journal.Change.Backlog at backlogRecordedAt, or zero.
+	backlog, backlogRecordedAt time.Time
+
 	catchUps catchUps
 }
 

@@ -69,8 +69,8 @@ type replayer struct {
 	after   journal.Position
 	skips   []journal.Skip
 	summary journal.Repair
-	// drained lists the backlogs that have reached the journal.
-	drained []time.Time
+	// backlogs is journal.Choices.Backlogs of all entries.
+	backlogs []journal.Doubt
 
 	// pending holds what the next commits store.
 	pending     journal.Choices
@@ -88,7 +88,7 @@ func (r *replayer) run(ctx context.Context) (journal.Position, error) {
 		return 0, nil
 	}
 	// Cancellations follow the sends, so that they end only the deliveries that they ended before.
-	for _, step := range []func(context.Context) error{r.applySends, r.applyEndedChoices, r.applyChoices, r.applyErasures} {
+	for _, step := range []func(context.Context) error{r.applySends, r.applyEndedChoices, r.applyChoices, r.applyErasures, r.checkBacklogs} {
 		if err := step(ctx); err != nil {
 			return 0, err
 		}
@@ -189,7 +189,6 @@ func (r *replayer) applySends(ctx context.Context) error {
 		for _, d := range items.Doubts {
 			r.addDoubt(d)
 		}
-		r.drained = append(r.drained, items.Drained...)
 		return err
 	})
 	if err != nil {
@@ -261,11 +260,7 @@ func (r *replayer) applyChoices(ctx context.Context) error {
 				cancellations[record.ID.Notification] = true
 			}
 		}
-		for _, backlog := range c.Backlogs {
-			if !slices.ContainsFunc(r.drained, backlog.From.Equal) {
-				r.addDoubt(backlog)
-			}
-		}
+		r.backlogs = append(r.backlogs, c.Backlogs...)
 		p := &r.pending
 		p.Consents = append(p.Consents, c.Consents...)
 		p.Reports = append(p.Reports, c.Reports...)
@@ -293,6 +288,28 @@ func (r *replayer) applyErasures(ctx context.Context) error {
 	})
 	r.summary.Erasures += len(erased)
 	return err
+}
+
+// checkBacklogs adds a flaw for a backlog that never reached the journal. Its end can precede the ledger's position.
+func (r *replayer) checkBacklogs(ctx context.Context) error {
+	if len(r.backlogs) == 0 {
+		return nil
+	}
+	var drained []time.Time
+	err := r.from.Read(ctx, journal.PartSends, 0, func(_ journal.Position, entry []byte) error {
+		items, _ := journal.DecodeSends(entry) // damage can only add a flaw
+		drained = append(drained, items.Drained...)
+		return nil
+	})
+	if err != nil && !errors.Is(err, journal.ErrDamaged) {
+		return fmt.Errorf("%w: %w", errUnreadable, err)
+	}
+	for _, backlog := range slices.Backward(r.backlogs) { // the last record of a backlog has its longest period
+		if !slices.ContainsFunc(drained, backlog.From.Equal) {
+			r.addDoubt(backlog)
+		}
+	}
+	return nil
 }
 
 // storePending commits the pending rows and records.

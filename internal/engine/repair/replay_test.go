@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -119,5 +120,23 @@ func TestReplay_ReportsFlaws(t *testing.T) {
 				t.Errorf("got %s, want sent", got)
 			}
 		})
+	}
+}
+
+// The end of a backlog can reach the journal before the ledger's position, and its record after it.
+func TestReplay_FindsTheEndOfABacklog(t *testing.T) {
+	t.Parallel()
+	since := time.Now().Add(-time.Minute).Truncate(time.Microsecond)
+	for want, drained := range map[string]time.Time{"Submit them again": since, "it may lack records": since.Add(time.Second)} {
+		r, ctx := newRestored(t), t.Context()
+		position, err := r.files.Append(ctx, journal.PartSends, journal.AppendDrained(nil, drained))
+		enginetest.Must(t, errors.Join(err, r.Ledger.StorePosition(ctx, "", position, "")))
+		entry, err := r.service.codec.EncodeChoices(&journal.Choices{Backlogs: []journal.Doubt{{From: since, To: time.Now().Add(time.Second)}}})
+		enginetest.Must(t, err)
+		_, err = r.files.Append(ctx, journal.PartChoices, entry)
+		enginetest.Must(t, err)
+		if report := r.replay(); !strings.Contains(report, want) {
+			t.Errorf("got the report %q, want %q", report, want)
+		}
 	}
 }

@@ -58,12 +58,10 @@ func NewFiles(dir string, maxSize int64, isCrowded func() bool) *Files {
 
 // use calls run with the open directory and f.lock held.
 func (f *Files) use(ctx context.Context, run func(*openFiles) error) (err error) {
-	select {
-	case f.lock <- struct{}{}:
-		defer func() { <-f.lock }()
-	case <-ctx.Done():
-		return fmt.Errorf("wait for %s: %w", f.dir, ctx.Err())
+	if err := f.acquire(ctx); err != nil {
+		return err
 	}
+	defer func() { <-f.lock }()
 	if f.unusable != nil {
 		return f.unusable
 	}
@@ -73,6 +71,21 @@ func (f *Files) use(ctx context.Context, run func(*openFiles) error) (err error)
 		}
 	}
 	return run(f.open)
+}
+
+// acquire takes f.lock. It takes a free one even if ctx has ended.
+func (f *Files) acquire(ctx context.Context) error {
+	select {
+	case f.lock <- struct{}{}:
+		return nil
+	default:
+	}
+	select {
+	case f.lock <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("wait for %s: %w", f.dir, ctx.Err())
+	}
 }
 
 func (f *Files) openDirectory() (_ *openFiles, err error) {

@@ -47,15 +47,15 @@ type journalSite struct {
 func newJournalSite(t *testing.T, layout journalLayout) *journalSite {
 	t.Helper()
 	s := &journalSite{t: t, layout: layout, sim: e2e.StartProviders(t), faults: t.TempDir()}
-	// A short lease lets the other node take over soon after a kill.
-	const common = e2e.QuickRetries + "lease: 4s\ncaps: [{name: hourly, per: [recipient], limit: 20, window: 1h, then: suppress}]\n"
-	const webhook = "channels: [{channel: webhook, template: note, send_timeout: 4s}]\n"
+	// The lease is how long a killed node holds up its deliveries. The timeouts must suit a busy machine.
+	common := e2e.OutlastKills(e2e.QuickRetries, 12) + "lease: 15s\ncaps: [{name: hourly, per: [recipient], limit: 20, window: 1h, then: suppress}]\n"
+	const webhook = "channels: [{channel: webhook, template: note, send_timeout: 15s}]\n"
 	dir := e2e.WriteInstallation(t, s.sim, 0, map[string]string{
 		"once":  common + "order: claim_first\n" + webhook,
 		"held":  common + "order: claim_first\n" + webhook,
 		"again": common + "order: send_first\n" + webhook,
 		"routed": common + "order: claim_first\nroute: first\nchannels:\n" +
-			"  - {channel: apns, template: note, send_timeout: 4s, give_up_after: 5m}\n  - {channel: email, template: note, send_timeout: 4s}\n",
+			"  - {channel: apns, template: note, send_timeout: 15s, give_up_after: 5m}\n  - {channel: email, template: note, send_timeout: 15s}\n",
 	})
 	bin, env := testkit.Binary(t, "faultpoint"), "NOTIFIER_FAULT_DIR="+s.faults
 	if layout == withSQLite {

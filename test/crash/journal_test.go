@@ -52,6 +52,8 @@ type history struct {
 	all    []*request
 	// gap holds the requests that were first submitted after the backup.
 	gap []*request
+	// kills counts the times that nodes were killed.
+	kills int
 }
 
 // request is a message to a recipient who gets no other.
@@ -63,6 +65,8 @@ type request struct {
 	stoppedBy string
 	// nearKill is true if the message may have been in flight when a node was killed.
 	nearKill bool
+	// killsBefore is history.kills at its first submission.
+	killsBefore int
 }
 
 func (h *history) shuffleFaultPoints() (points []string) {
@@ -116,7 +120,7 @@ func (h *history) newRequests(n int, types ...string) (added []*request) {
 	}
 	for range n {
 		number, typ := len(h.all)+1, types[h.random.IntN(len(types))]
-		r := &request{Message: e2e.MessageTo(h.sim, typ, "webhook", number)}
+		r := &request{Message: e2e.MessageTo(h.sim, typ, "webhook", number), killsBefore: h.kills}
 		if typ == "routed" {
 			r.To = e2e.AddressesFor(h.sim, "apns", number)
 			r.To["email"] = e2e.AddressesFor(h.sim, "email", number)["email"]
@@ -202,6 +206,7 @@ func (h *history) killAt(point string) {
 		dead = slices.IndexFunc(h.Nodes, hasExited)
 		return dead >= 0
 	})
+	h.kills++
 	h.Nodes[dead].Start()
 	h.submitRequests(requests)
 }
@@ -215,6 +220,7 @@ func (h *history) resubmitGap() {
 	if h.random.IntN(2) == 0 {
 		node := h.Nodes[h.random.IntN(len(h.Nodes))]
 		node.Kill()
+		h.kills++
 		node.Start()
 	}
 	h.submitRequests(again[len(again)/2:])
@@ -230,7 +236,7 @@ func (h *history) checkRequests() {
 		case r.stoppedBy != "":
 			least, most = 0, 0
 		case r.nearKill && n.Order == notifier.OrderSendFirst:
-			most = 3 // once more for the kill, and once if that lost the record of the result
+			most = 2 + h.kills - r.killsBefore // each kill can interrupt it, and the restore can lose its result
 		case r.nearKill && slices.ContainsFunc(n.Deliveries, func(d notifier.DeliveryState) bool { return d.State == notifier.StateUnknown }):
 			least = 0
 		}

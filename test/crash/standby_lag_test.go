@@ -14,7 +14,8 @@ import (
 )
 
 // Three nodes send a scheduled mailing while the standby lags. The standby is promoted, and the operator resumes after
-// the tombstones have expired. Nothing is lost, and the mailing is duplicated only if Redis lost its data too.
+// the tombstones have expired. Even without the journal, nothing is lost, and the mailing is duplicated only if Redis lost
+// all its data.
 func TestStandby_LateResume(t *testing.T) {
 	testkit.RequireThorough(t)
 	t.Parallel()
@@ -30,6 +31,7 @@ func TestStandby_LateResume(t *testing.T) {
 			s := newLaggingSite(t)
 			mailing := s.sendWhileStandbyLags()
 			_ = s.primary.Kill() // servertest fails the test on errors
+			deleteRedisJournal(t, s.redis)
 			if tc.emptyRedis {
 				_ = s.redis.Flush()
 			}

@@ -68,7 +68,7 @@ func (c *Claim) acquireOnce(ctx context.Context, ttl time.Duration) (claims.Answ
 	defer c.extendMaxExpiry(ttl)
 	ans, err := c.client.claims.Acquire(ctx, c.id, c.limitTTL(ttl))
 	if err == nil && c.isolation.Pause != "" {
-		ans, err = c.preferSharedTombstone(ctx, ans)
+		ans, err = c.yieldToShared(ctx, ans)
 	}
 	c.client.recordResult(err)
 	return ans, err

@@ -9,7 +9,7 @@ import (
 
 // A shared ledger with a ledger_rewound pause may be a staging copy that uses production's Redis. It is therefore isolated:
 // its claims, tombstones and caps have keys of their own, so that the original never skips a message because of them. It
-// still reads the original's tombstones, because it may be the original's successor.
+// still reads the original's claims and tombstones, because it may be the original's successor.
 //
 // The caps are rebuilt from the ledger when the isolation begins. When it ends, the sends of its period are added to the
 // shared counts.
@@ -41,11 +41,19 @@ func (c *Client) lacksIsolatedCounts() bool {
 	return counted != c.isolation().Pause
 }
 
-// preferSharedTombstone returns the original's tombstone for an isolated claim, if there is one, and otherwise own.
-func (c *Claim) preferSharedTombstone(ctx context.Context, own claims.Answer) (claims.Answer, error) {
-	shared, err := c.client.claims.Tombstone(ctx, c.sharedKey)
+// yieldToShared returns the original's tombstone or claim if that stops an isolated claim, and otherwise own.
+func (c *Claim) yieldToShared(ctx context.Context, own claims.Answer) (claims.Answer, error) {
+	read := c.client.claims.Tombstone
+	if redis, ok := c.client.claims.(*claims.Redis); ok {
+		read = redis.Peek
+	}
+	shared, err := read(ctx, c.sharedKey)
 	if err != nil || shared.Status == claims.StatusDone {
 		return shared, err
+	}
+	if shared.Status == claims.StatusHeld && own.Status == claims.StatusGranted {
+		c.ReleaseLater()
+		return shared, nil
 	}
 	return own, nil
 }

@@ -96,7 +96,7 @@ func journalSends(b *testing.B, l *store.Ledger, log journal.Log, numbers []int,
 	for i := range intents {
 		in := &intents[i]
 		r := journal.Record{Kind: journal.Permit, ID: notifier.DeliveryID{Notification: stored[i].ID}, At: now, Key: journal.KeyDigest(in.Tenant, in.Key),
-			Effect: journal.EffectDigest(in.Deliveries[0].EffectKey), KeyExpiry: now.Add(in.KeepFor), Attempt: 1}
+			Effect: journal.EffectDigest(in.Deliveries[0].EffectKey), KeyExpiry: now.Add(in.KeepFor), Attempt: rand.Uint32()}
 		permits = r.Append(permits)
 		r.Kind, r.State = journal.Result, notifier.StateSent
 		results = r.Append(results)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/journal"
@@ -141,6 +142,18 @@ func TestJournal_LateDetection(t *testing.T) {
 		}
 		s.WantEnd(s.Submit(req), "sent")
 		s.wantCallCount(1)
+	})
+	runJournalScenario(t, "resumed without the journal", claimFirstPush, func(s *journalScenario) {
+		s.WantEnd(s.Submit(req), "sent")
+		s.restart(func() {
+			s.must(os.WriteFile(s.Path, s.backup, 0o600))
+			s.journal.Log = absentJournal{s.journal.Log, time.Now().Add(time.Minute)}
+		})
+		pause := s.Pause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound})
+		time.Sleep(10 * time.Second)
+		s.Resume(pause.ID)
+		time.Sleep(2 * time.Minute)
+		s.WantEnd(s.Submit(deliverytest.NoteRequest("later")), "sent")
 	})
 	runJournalScenario(t, "intact file", claimFirstPush, func(s *journalScenario) {
 		s.restart(func() { s.journal.Log = absentJournal{s.journal.Log, time.Now().Add(time.Minute)} })

@@ -65,8 +65,8 @@ func (c *Claim) Acquire(ctx context.Context, ttl time.Duration) (claims.Answer, 
 func (c *Claim) acquireOnce(ctx context.Context, ttl time.Duration) (claims.Answer, error) {
 	ctx, cancel := c.client.withLeaseTimeout(ctx, decisionTimeout, c.validity)
 	defer cancel()
-	defer c.extendMaxExpiry(ttl)
 	ans, err := c.client.claims.Acquire(ctx, c.id, c.limitTTL(ttl))
+	c.extendMaxExpiry(ttl)
 	if err == nil && c.isolation.Pause != "" {
 		ans, err = c.yieldToShared(ctx, ans)
 	}

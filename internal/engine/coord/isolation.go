@@ -52,7 +52,7 @@ func (c *Claim) yieldToShared(ctx context.Context, own claims.Answer) (claims.An
 		return shared, err
 	}
 	if shared.Status == claims.StatusHeld && own.Status == claims.StatusGranted {
-		c.ReleaseLater()
+		c.Release(ctx)
 		return shared, nil
 	}
 	return own, nil

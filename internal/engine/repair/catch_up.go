@@ -130,11 +130,12 @@ func (s *Service) pauseUnlessDeclared(ctx context.Context, state *journal.State)
 	if rewind := s.cfg.Pauses.Era().Rewind; rewind != "" && (rewind != state.Repair.Pause || state.Repair.Failure != "") {
 		return nil
 	}
-	newest, err := store.Query(ctx, s.cfg.Ledger.NewestAcceptedAt)
-	if err != nil {
-		return err
+	// The operator has resumed after a failed replay of this gap, and does not expect a second pause.
+	if state.Repair.Failure != "" && state.Repair.GapStart.Equal(state.Position.Time()) {
+		return nil
 	}
-	p := transfer.RestorePause("notifier", "the ledger is older than its journal", newest)
+	// After a late check, the newest notification would be later than the gap.
+	p := transfer.RestorePause("notifier", "the ledger is older than its journal", time.Time{})
 	var id notifier.ID
 	rand.Read(id[:])
 	p.ID = notifier.PauseID(id)

@@ -31,7 +31,6 @@ func TestStandby_LateResume(t *testing.T) {
 			s := newLaggingSite(t)
 			mailing := s.sendWhileStandbyLags()
 			_ = s.primary.Kill() // servertest fails the test on errors
-			deleteRedisJournal(t, s.redis)
 			if tc.emptyRedis {
 				_ = s.redis.Flush()
 			}
@@ -54,7 +53,7 @@ func TestStandby_LateResume(t *testing.T) {
 }
 
 // laggingSite is a three-node cluster whose ledger has an asynchronous standby. The nodes have the shipped Postgres role
-// and Redis ACL.
+// and Redis ACL, except that it refuses the journal. Running nodes would refill a deleted one with their latest results.
 type laggingSite struct {
 	t                *testing.T
 	c                *e2e.Cluster
@@ -82,6 +81,7 @@ func newLaggingSite(t *testing.T) *laggingSite {
 	e2e.AddSMS(t, dir, s.sim)
 	ledger := fmt.Sprintf("postgres://node@%s,%s/postgres?sslmode=disable", s.standby.Addr(), s.primary.Addr())
 	s.c = e2e.NewCluster(t, testkit.Binary(t), dir, 3, s.primary.URL(), ledger, s.redis.AsNode(t, "../../deploy/redis.conf"))
+	allowStreams(t, s.redis, false)
 	return s
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
@@ -39,6 +40,7 @@ func TestJournal_RestoreForgetsNothing(t *testing.T) {
 					return
 				}
 				h.playRound(points[:len(points)/2])
+				h.awaitNewPosition()
 				h.playRound(points[len(points)/2:])
 			})
 		}
@@ -111,6 +113,18 @@ func (h *history) playRound(faultPoints []string) {
 	h.ResumePause(h.t, holdHeld)
 	h.AwaitPauses(h.t, 0) // the journal has ended the backup's other pauses
 	h.checkRequests()
+}
+
+// awaitNewPosition waits until a Postgres ledger's position has passed the last resume. A node that was killed during the
+// pause has lost its records, which the report for an earlier position would name.
+func (h *history) awaitNewPosition() {
+	h.t.Helper()
+	if h.layout == withSQLite {
+		return
+	}
+	testkit.Eventually(h.t, "the changes are journaled", func() bool { return e2e.QueryNumber(h.t, h.Database, `SELECT count(*) FROM unjournaled`) == 0 })
+	now := time.Now().UnixMicro()
+	testkit.Eventually(h.t, "the position advances", func() bool { return e2e.QueryNumber(h.t, h.Database, `SELECT position FROM journal_state`) > now })
 }
 
 // newRequests returns n requests of the given types, or else of any that is not held.

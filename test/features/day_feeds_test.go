@@ -127,7 +127,9 @@ func (f *dayFeeds) compare(notifications []notifier.Notification) (problems []st
 		}
 		for _, d := range n.Deliveries {
 			e := last[d.ID]
-			matches := e.State == d.State && e.Reason == d.Reason && cmp.Or(e.OriginalKey, e.Key) == key
+			// An erasure cancels first, and a consumer can read that event before the key is erased.
+			precedesErasure := d.Reason == notifier.ReasonForgotten && e.Key == m.Key
+			matches := e.State == d.State && e.Reason == d.Reason && (cmp.Or(e.OriginalKey, e.Key) == key || precedesErasure)
 			if d.State.Finished() && !matches {
 				problems = append(problems, fmt.Sprintf("%s, which is %s (%s) and has the last event %+v", d.ID, d.State, d.Reason, e))
 			}
